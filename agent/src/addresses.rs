@@ -55,9 +55,11 @@ impl KnownAddresses {
             // An agent that enrolled without a URL needs QUIC to discover it.
             Transport::Websocket => route.is_websocket() || self.url.is_none(),
         };
-        let advertised = self.quic.iter().chain(&self.url).map(|address| Route::from_address(address));
+        let advertised =
+            self.quic.iter().chain(&self.url).map(|address| Route::from_address(address));
         let fallbacks = self.last_connected.iter().chain(&self.token_addresses);
-        let fallbacks = fallbacks.map(|address| Route::from_address(address)).filter(is_allowed).collect();
+        let fallbacks =
+            fallbacks.map(|address| Route::from_address(address)).filter(is_allowed).collect();
         routes.replace(agent_id.as_bytes(), advertised.filter(is_allowed).collect(), fallbacks);
     }
 
@@ -84,7 +86,10 @@ mod tests {
             assert!(known.update(vec![gateway.to_owned()], None));
             assert!(!known.update(vec![gateway.to_owned()], None));
             known = serde_json::from_str(&serde_json::to_string(&known).unwrap()).unwrap();
-            assert_eq!(known.routes(agent_id, Transport::Auto).all(), expected.map(Route::from_address));
+            assert_eq!(
+                known.routes(agent_id, Transport::Auto).all(),
+                expected.map(Route::from_address)
+            );
         }
     }
 }

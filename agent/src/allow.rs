@@ -20,7 +20,8 @@ struct EgressSection {
 /// Adds networks to the configuration file at `path`. Each argument may be a comma-separated list.
 pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let networks = arguments.iter().flat_map(|argument| argument.split(',')).map(str::trim);
-    let allow: Vec<String> = networks.filter(|network| !network.is_empty()).map(str::to_owned).collect();
+    let allow: Vec<String> =
+        networks.filter(|network| !network.is_empty()).map(str::to_owned).collect();
     ensure!(!allow.is_empty(), "name an address or a network, such as 10.0.0.0/8");
     Egress { allow: allow.clone(), ..Egress::default() }.policy()?;
 
@@ -28,7 +29,8 @@ pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let error_context = || format!("cannot edit {display_path}, which usually needs root");
     let text = std::fs::read_to_string(path).with_context(error_context)?;
     let changed = allow.iter().try_fold(text, |text, network| add_network(text, network));
-    let changed = changed.with_context(|| format!("edit `[egress] allow` in {display_path} by hand"))?;
+    let changed =
+        changed.with_context(|| format!("edit `[egress] allow` in {display_path} by hand"))?;
     // Write in place to preserve the file's owner and permissions.
     std::fs::write(path, changed).with_context(error_context)
 }
@@ -36,12 +38,14 @@ pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
 fn parse_allow_list(text: &str) -> anyhow::Result<Option<Spanned<Vec<String>>>> {
     // Use only the short error message, because the full error quotes the line, which may contain a
     // password.
-    let file: ConfigFile = toml::from_str(text).map_err(|error| anyhow::anyhow!("{}", error.message()))?;
+    let file: ConfigFile =
+        toml::from_str(text).map_err(|error| anyhow::anyhow!("{}", error.message()))?;
     Ok(file.egress.and_then(|section| section.allow))
 }
 
 fn add_network(mut text: String, network: &str) -> anyhow::Result<String> {
-    let contains_network = |list: &Spanned<Vec<String>>| list.get_ref().iter().any(|entry| entry.trim() == network);
+    let contains_network =
+        |list: &Spanned<Vec<String>>| list.get_ref().iter().any(|entry| entry.trim() == network);
     let entry = format!("\"{network}\"");
     let line = format!("allow = [\"{network}\"]");
     match parse_allow_list(&text)? {
@@ -55,7 +59,10 @@ fn add_network(mut text: String, network: &str) -> anyhow::Result<String> {
         None => text.push_str(&format!("\n[egress]\n{line}\n")),
     }
 
-    ensure!(parse_allow_list(&text)?.as_ref().is_some_and(contains_network), "the file has an unusual layout");
+    ensure!(
+        parse_allow_list(&text)?.as_ref().is_some_and(contains_network),
+        "the file has an unusual layout"
+    );
     Ok(text)
 }
 

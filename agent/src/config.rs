@@ -181,7 +181,8 @@ impl Config {
     }
 
     fn set_port(&mut self, text: &str) -> Result<(), ConfigError> {
-        let port: u16 = text.trim().parse().map_err(|_| invalid_value("PORT", "must be a port number"))?;
+        let port: u16 =
+            text.trim().parse().map_err(|_| invalid_value("PORT", "must be a port number"))?;
         // Ignore an invalid listen address here, because `validate` reports it.
         if let Ok(mut listen) = self.listen_addr() {
             listen.set_port(port);
@@ -192,10 +193,9 @@ impl Config {
 
     /// Parses the address of the local listener.
     pub fn listen_addr(&self) -> Result<SocketAddr, ConfigError> {
-        self.server
-            .listen
-            .parse()
-            .map_err(|_| invalid_value("server.listen", "must be an address and a port: 127.0.0.1:4001"))
+        self.server.listen.parse().map_err(|_| {
+            invalid_value("server.listen", "must be an address and a port: 127.0.0.1:4001")
+        })
     }
 
     /// Validates all settings, appending any errors to `problems`.
@@ -203,7 +203,9 @@ impl Config {
         problems.extend(self.listen_addr().err());
         problems.extend(self.egress.policy().err());
         problems.extend(self.egress.rules().err());
-        problems.extend(self.link.configured_proxy().err().map(|text| invalid_value("link.proxy", text)));
+        problems.extend(
+            self.link.configured_proxy().err().map(|text| invalid_value("link.proxy", text)),
+        );
         problems.extend(
             hyperverge_logging::filter(&self.log.level)
                 .err()
@@ -257,7 +259,8 @@ mod tests {
     use super::*;
 
     fn load(file: &str, environment: &[(&str, &str)]) -> Result<Config, ConfigError> {
-        let pairs = environment.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        let pairs =
+            environment.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
         Config::from_sources("agent.toml", Some(file), pairs)
     }
 
@@ -272,7 +275,8 @@ mod tests {
         assert_eq!(config.log.level, "debug");
         assert_eq!(config.limits.spool_bytes, 9_000_000);
         assert_eq!(config.limits.spool_age, Span::from_secs(7_200));
-        for environment in [[("PORT", "9"), ("WORKER_PORT", "8")], [("WORKER_PORT", "8"), ("PORT", "9")]]
+        for environment in
+            [[("PORT", "9"), ("WORKER_PORT", "8")], [("WORKER_PORT", "8"), ("PORT", "9")]]
         {
             assert_eq!(load("", &environment).expect("good").server.listen, "127.0.0.1:8");
         }
@@ -282,7 +286,8 @@ mod tests {
     fn allow_list_accepts_host_bits_and_single_addresses() {
         let file = "[egress]\nallow = [\"127.0.0.1/8\", \" 192.0.2.7 \"]";
         let policy = load(file, &[]).expect("good").egress.policy().expect("good");
-        let allowed = |address: &str| policy.check_address(address.parse().expect("an address")).is_ok();
+        let allowed =
+            |address: &str| policy.check_address(address.parse().expect("an address")).is_ok();
         assert!(allowed("127.9.9.9") && allowed("192.0.2.7") && !allowed("192.0.2.8"));
     }
 

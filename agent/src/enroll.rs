@@ -9,9 +9,9 @@ use crate::addresses::KnownAddresses;
 use crate::config::Config;
 use crate::identity::{self, Enrollment, IdentityError};
 use crate::key::AgentKey;
-use crate::link::request::{send_request, describe_rejection};
 use crate::link::connect::{ConnectError, Connector};
 use crate::link::frames::LinkIoError;
+use crate::link::request::{describe_rejection, send_request};
 use crate::spool::{self, SpoolError};
 use crate::{clock, host_name};
 use bytes::Bytes;
@@ -75,17 +75,25 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
     let AgentKey { agent_id, signing_key } = key;
     let is_rotated = agent_id != fingerprint(&signing_key);
     let routes = KnownAddresses::from_token(&token).routes(agent_id, config.link.transport);
-    let connector = Connector { key: signing_key, pins: pinned_keys(&token), settings: config.link.clone() };
+    let connector =
+        Connector { key: signing_key, pins: pinned_keys(&token), settings: config.link.clone() };
     let connect = || connector.connect(routes.attempts(clock::boot_ms()), None);
 
     let matches_token = |key: &VerifyingKey| hex::encode(key) == token.assignment_key;
     // If the keys differ, the token is only for the same control plane if that control plane
     // recognises this agent.
-    let has_different_keys = existing.is_some_and(|enrolment| !enrolment.assignment_keys.iter().any(matches_token));
+    let has_different_keys =
+        existing.is_some_and(|enrolment| !enrolment.assignment_keys.iter().any(matches_token));
     let status_request = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
     // Registering an unknown rotated key would create a second agent with a different ID.
-    if (has_different_keys || is_rotated) && send_request(connect().await?, status_request).await?.is_err() {
-        let error = if is_rotated { EnrollError::UnknownRotatedKey } else { EnrollError::EnrolledElsewhere };
+    if (has_different_keys || is_rotated)
+        && send_request(connect().await?, status_request).await?.is_err()
+    {
+        let error = if is_rotated {
+            EnrollError::UnknownRotatedKey
+        } else {
+            EnrollError::EnrolledElsewhere
+        };
         return Err(error(config.state_dir.clone()));
     }
 
@@ -96,10 +104,14 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
         host_name: host_name(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
     };
-    let enrolment = send_request(link, agent_frame::Body::Enroll(request)).await?.map_err(|rejection| {
-        let code = rejection.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
-        EnrollError::Rejected(format!("{} ({code})", describe_rejection(rejection.code(), &rejection.message)))
-    })?;
+    let enrolment =
+        send_request(link, agent_frame::Body::Enroll(request)).await?.map_err(|rejection| {
+            let code = rejection.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
+            EnrollError::Rejected(format!(
+                "{} ({code})",
+                describe_rejection(rejection.code(), &rejection.message)
+            ))
+        })?;
 
     let region = enrolment.region;
     Enrollment::new(&token, region.clone(), agent_id).save(&config.state_dir)?;

@@ -126,7 +126,10 @@ pub fn load_enrollment(
     key: &AgentKey,
 ) -> Result<Option<ActiveEnrollment>, IdentityError> {
     let Some(record) = read_enrollment(state_dir)? else { return Ok(None) };
-    let corrupt = |reason| IdentityError::CorruptEnrollment { path: state_dir.join(ENROLLMENT_FILE), rule: reason };
+    let corrupt = |reason| IdentityError::CorruptEnrollment {
+        path: state_dir.join(ENROLLMENT_FILE),
+        rule: reason,
+    };
     let enrolment = record.decode().map_err(corrupt)?;
     if enrolment.agent_id != key.agent_id {
         return Err(corrupt("it does not match agent.key".to_owned()));
@@ -155,7 +158,9 @@ pub fn save_changes(
     after: &ActiveEnrollment,
 ) -> Result<bool, IdentityError> {
     let stored = read_enrollment(state_dir)?.and_then(|record| record.decode().ok());
-    let is_same = |candidate: &ActiveEnrollment| candidate.agent_id == before.agent_id && candidate.has_same_keys(before);
+    let is_same = |candidate: &ActiveEnrollment| {
+        candidate.agent_id == before.agent_id && candidate.has_same_keys(before)
+    };
     let Some(stored) = stored.filter(is_same) else { return Ok(false) };
 
     let address_source = if after.addresses == before.addresses { &stored } else { after };
@@ -193,7 +198,10 @@ mod tests {
         let enrolment = load_enrollment(dir.path(), &key).expect("good").expect("there");
         assert_eq!(enrolment.pins, [key.signing_key.verifying_key()]);
         let other = SigningKey::from_bytes(&[9; 32]).into();
-        assert!(matches!(load_enrollment(dir.path(), &other), Err(IdentityError::CorruptEnrollment { .. })));
+        assert!(matches!(
+            load_enrollment(dir.path(), &other),
+            Err(IdentityError::CorruptEnrollment { .. })
+        ));
         let text = std::fs::read_to_string(dir.path().join(ENROLLMENT_FILE)).expect("readable");
         assert!(!text.contains(&hex::encode([1u8; 32])), "the secret is not kept");
     }

@@ -51,7 +51,9 @@ impl AgentKey {
         let path = state_dir.join(NEXT_KEY_FILE);
         match read(&path)?.filter(|next| next.agent_id == self.agent_id) {
             Some(next) => Ok(next),
-            None => Self { signing_key: SigningKey::generate(&mut clock::rng()), ..*self }.write(&path),
+            None => {
+                Self { signing_key: SigningKey::generate(&mut clock::rng()), ..*self }.write(&path)
+            }
         }
     }
 
@@ -66,10 +68,10 @@ impl AgentKey {
         let pem = self.signing_key.to_pkcs8_pem(LineEnding::LF);
         let pem = pem.map_err(|_| IdentityError::InvalidKey { path: path.to_owned() })?;
         let text = if self.agent_id == fingerprint(&self.signing_key) {
-pem.to_string()
-} else {
-format!("{ID_PREFIX}{}\n{}", self.agent_id, *pem)
-};
+            pem.to_string()
+        } else {
+            format!("{ID_PREFIX}{}\n{}", self.agent_id, *pem)
+        };
         durable::replace(path, text.as_bytes()).map_err(file_error(path))?;
         Ok(self)
     }
@@ -87,10 +89,14 @@ fn read(path: &Path) -> Result<Option<AgentKey>, IdentityError> {
 }
 
 fn parse(text: &str) -> Option<AgentKey> {
-    let Some((id, pem)) = text.strip_prefix(ID_PREFIX).and_then(|rest| rest.split_once('\n')) else {
+    let Some((id, pem)) = text.strip_prefix(ID_PREFIX).and_then(|rest| rest.split_once('\n'))
+    else {
         return SigningKey::from_pkcs8_pem(text).ok().map(AgentKey::from);
     };
-    Some(AgentKey { agent_id: id.parse().ok()?, signing_key: SigningKey::from_pkcs8_pem(pem).ok()? })
+    Some(AgentKey {
+        agent_id: id.parse().ok()?,
+        signing_key: SigningKey::from_pkcs8_pem(pem).ok()?,
+    })
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Logging setup: JSON lines or human-readable text on standard error.
 
 use crate::config::{Log, LogFormat};
-use hyperverge_logging::{Format, LoggingGuard, LoggingError};
+use hyperverge_logging::{Format, LoggingError, LoggingGuard};
 
 /// Initialises logging, which stays active until the returned guard is dropped.
 ///

@@ -83,9 +83,11 @@ fn main() -> ExitCode {
 fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
     let config = || Config::load(arguments.config.as_deref());
     match arguments.command {
-        Command::Run => config().map_err(Into::into).and_then(|config| run(&config)).map_err(|error| {
-            anyhow::anyhow!("{error:#}\n`hyperverge-agent doctor` checks each step of a start")
-        }),
+        Command::Run => {
+            config().map_err(Into::into).and_then(|config| run(&config)).map_err(|error| {
+                anyhow::anyhow!("{error:#}\n`hyperverge-agent doctor` checks each step of a start")
+            })
+        }
         Command::Allow { networks } => {
             allow::allow(&arguments.config.unwrap_or_else(|| DEFAULT_FILE.into()), &networks)?;
             print_line("allowed from the next start on: systemctl restart hyperverge-agent");
@@ -100,22 +102,35 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
             }
             let token = if token == "-" { read_token()? } else { token };
             let outcome = build_runtime(&config)?.block_on(enroll::enroll(&config, &token))?;
-            print_line(&format!("enrolled agent {} in region {}", outcome.agent_id, outcome.region));
+            print_line(&format!(
+                "enrolled agent {} in region {}",
+                outcome.agent_id, outcome.region
+            ));
             Ok(ExitCode::SUCCESS)
         }
         Command::RotateKey => {
             let config = config()?;
             let key = build_runtime(&config)?.block_on(rotate_key::rotate_key(&config))?;
-            print_line(&format!("agent {} has the new key {}", key.agent_id, fingerprint(&key.signing_key)));
+            print_line(&format!(
+                "agent {} has the new key {}",
+                key.agent_id,
+                fingerprint(&key.signing_key)
+            ));
             Ok(ExitCode::SUCCESS)
         }
         Command::Doctor => {
             let config = config()?;
             let findings = build_runtime(&config)?.block_on(doctor::diagnose(&config));
             for finding in &findings {
-                print_line(&format!("{:<4} {:<9} {}", finding.status.as_str(), finding.layer, finding.message));
+                print_line(&format!(
+                    "{:<4} {:<9} {}",
+                    finding.status.as_str(),
+                    finding.layer,
+                    finding.message
+                ));
             }
-            let all_passed = findings.iter().all(|finding| finding.status != doctor::FindingStatus::Fail);
+            let all_passed =
+                findings.iter().all(|finding| finding.status != doctor::FindingStatus::Fail);
             Ok(if all_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
         }
         Command::CheckConfig => {

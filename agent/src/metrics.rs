@@ -85,7 +85,10 @@ pub struct SpoolMetrics {
     pub corrupt_records_total: IntCounter,
 }
 
-fn register<C: Collector + Clone + 'static>(registry: &Registry, collector: prometheus::Result<C>) -> C {
+fn register<C: Collector + Clone + 'static>(
+    registry: &Registry,
+    collector: prometheus::Result<C>,
+) -> C {
     let metric = collector.expect("names and labels are constants, checked by a test");
     registry.register(Box::new(metric.clone())).expect("a name stands once in the catalogue");
     metric
@@ -123,7 +126,10 @@ fn gauge_vec(
 }
 
 /// Maps enum variants to their label values.
-fn label_values<E: Copy>(variants: &[E], to_label: impl Fn(E) -> &'static str) -> Vec<&'static str> {
+fn label_values<E: Copy>(
+    variants: &[E],
+    to_label: impl Fn(E) -> &'static str,
+) -> Vec<&'static str> {
     variants.iter().map(|variant| to_label(*variant)).collect()
 }
 
@@ -132,7 +138,12 @@ fn duration_histogram(registry: &Registry, name: &str, help: &str) -> Histogram 
     register(registry, Histogram::with_opts(options))
 }
 
-fn duration_histogram_vec(registry: &Registry, name: &str, label: &str, help: &str) -> HistogramVec {
+fn duration_histogram_vec(
+    registry: &Registry,
+    name: &str,
+    label: &str,
+    help: &str,
+) -> HistogramVec {
     let options = HistogramOpts::new(name, help).buckets(DURATION_BUCKETS.to_vec());
     register(registry, HistogramVec::new(options, &[label]))
 }
@@ -142,7 +153,8 @@ impl Metrics {
     pub fn new() -> Self {
         let registry = Registry::new();
         let r = &registry;
-        let mut confirmation_results = label_values(ConfirmationError::VARIANTS, ConfirmationError::as_str);
+        let mut confirmation_results =
+            label_values(ConfirmationError::VARIANTS, ConfirmationError::as_str);
         confirmation_results.extend([CONFIRMATION_ACCEPTED, CONFIRMATION_FORGED]);
         Self {
             checks: CheckMetrics::new(r),
@@ -192,7 +204,8 @@ impl Metrics {
         self.checks.duration.observe(elapsed.as_secs_f64());
 
         let phases = &observation.phases;
-        let durations = [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
+        let durations =
+            [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
         for (histogram, phase) in self.checks.phases.iter().zip(durations) {
             if let Some(phase) = phase {
                 histogram.observe(phase.as_secs_f64());
@@ -209,7 +222,8 @@ impl Metrics {
 impl CheckMetrics {
     fn new(registry: &Registry) -> Self {
         let help = "Checks that ended, by outcome.";
-        let executed = counter_vec(registry, "monitor_checks_executed_total", ("outcome", &OUTCOMES), help);
+        let executed =
+            counter_vec(registry, "monitor_checks_executed_total", ("outcome", &OUTCOMES), help);
         let help = "Phases of checks.";
         let phases = duration_histogram_vec(registry, "probe_http_duration_seconds", "phase", help);
         Self {

@@ -6,8 +6,8 @@
 
 use crate::config::Config;
 use crate::key::AgentKey;
-use crate::link::request::{send_request, describe_rejection};
 use crate::link::connect::Connector;
+use crate::link::request::{describe_rejection, send_request};
 use crate::{clock, identity};
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
@@ -42,8 +42,10 @@ pub async fn rotate_key(config: &Config) -> anyhow::Result<AgentKey> {
     let new_key = key.load_or_create_next(state_dir)?;
     send_request(key, key_announcement(&new_key)).await.context("the key is not changed")?;
     AgentKey::promote_next(state_dir)?;
-    let activation = send_request(new_key.clone(), Body::Standing(StandingRequest::default())).await;
-    activation.context("the new key is in place; the old one works until the agent connects again")?;
+    let activation =
+        send_request(new_key.clone(), Body::Standing(StandingRequest::default())).await;
+    activation
+        .context("the new key is in place; the old one works until the agent connects again")?;
     Ok(new_key)
 }
 
@@ -54,5 +56,9 @@ fn key_announcement(new_key: &AgentKey) -> Body {
         agent_id: Bytes::copy_from_slice(new_key.agent_id.as_bytes()),
         public_key: Bytes::copy_from_slice(new_key.signing_key.verifying_key().as_bytes()),
     };
-    Body::NextKey(envelope::seal(Purpose::NextKey, statement.encode_to_vec().into(), &new_key.signing_key))
+    Body::NextKey(envelope::seal(
+        Purpose::NextKey,
+        statement.encode_to_vec().into(),
+        &new_key.signing_key,
+    ))
 }

@@ -28,7 +28,11 @@ pub struct Timing {
 }
 
 /// Builds the result row for a completed check.
-pub fn build_row(timing: Timing, mut observation: Observation, trace_seed: Option<TraceSeed>) -> ResultRow {
+pub fn build_row(
+    timing: Timing,
+    mut observation: Observation,
+    trace_seed: Option<TraceSeed>,
+) -> ResultRow {
     let Timing { monitor, revision, slot, due_us, confirmation, started_us, ended_us } = timing;
     let confirmation_id = confirmation.map(|check| Bytes::copy_from_slice(check.id.as_bytes()));
     let failure = (observation.outcome != Outcome::Ok).then(|| observation.take_message());

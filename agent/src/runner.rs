@@ -107,7 +107,11 @@ pub struct Runner<P: Prober> {
 
 impl<P: Prober> Runner<P> {
     /// Creates a runner that sends completed checks to `results`.
-    pub fn new(prober: Arc<P>, results: mpsc::Sender<CompletedCheck>, metrics: Arc<Metrics>) -> Self {
+    pub fn new(
+        prober: Arc<P>,
+        results: mpsc::Sender<CompletedCheck>,
+        metrics: Arc<Metrics>,
+    ) -> Self {
         Self { prober, results, metrics }
     }
 
@@ -130,13 +134,17 @@ impl<P: Prober> Runner<P> {
             let observation = run_check(&*prober, &due.check, due.slot, due.confirmation).await;
             let ended = ClockReading::now();
             let outcome = observation.outcome;
-            metrics.observe(&observation, ended.monotonic.saturating_duration_since(started.monotonic));
+            metrics.observe(
+                &observation,
+                ended.monotonic.saturating_duration_since(started.monotonic),
+            );
 
             // Reserve channel capacity before building the row, because holding a row would triple
             // the size of a waiting task. The channel only closes on shutdown, when the engine has
             // already reported the slot as missed.
             let Ok(permit) = results.reserve().await else { return };
-            let to_timestamp = |moment: ClockReading| moment.boot_us.saturating_add(offset_us.unwrap_or(0));
+            let to_timestamp =
+                |moment: ClockReading| moment.boot_us.saturating_add(offset_us.unwrap_or(0));
             let timing = Timing {
                 monitor: due.monitor,
                 revision: due.revision,
@@ -174,12 +182,15 @@ pub(crate) async fn run_check<P: Prober>(
     };
 
     let trace = check.trace_seed().map(|seed| {
-        let (id, index) = confirmation.map(|confirmation| (confirmation.id, confirmation.index)).unwrap_or_default();
+        let (id, index) = confirmation
+            .map(|confirmation| (confirmation.id, confirmation.index))
+            .unwrap_or_default();
         seed.context_for_check(slot, id, index.into())
     });
     let id = CheckId { monitor_name: name, region, slot, trace };
     let run = AssertUnwindSafe(prober.run(prepared, id)).catch_unwind();
-    let agent_error = |message| Observation::new(Outcome::Unsupported, Some(Reason::AgentFault), message);
+    let agent_error =
+        |message| Observation::new(Outcome::Unsupported, Some(Reason::AgentFault), message);
     match tokio::time::timeout(timeout + limits::MAX_PROBE_OVERRUN, run).await {
         Ok(Ok(observation)) => observation,
         Ok(Err(_)) => agent_error("the probe crashed"),

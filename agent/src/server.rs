@@ -11,7 +11,7 @@
 
 use crate::config::Config;
 use crate::metrics::Metrics;
-use crate::status::{StatusReport, Status};
+use crate::status::{Status, StatusReport};
 use crate::{clock, durable, limits};
 use anyhow::Context;
 use axum::Router;

@@ -94,7 +94,9 @@ impl Status {
         let link = self.link().clone();
         let mut problems = Vec::new();
         match &link.session {
-            None => problems.push(link.last_error.clone().unwrap_or_else(|| "connecting".to_owned())),
+            None => {
+                problems.push(link.last_error.clone().unwrap_or_else(|| "connecting".to_owned()))
+            }
             Some((_, connected_ms)) => {
                 let last_progress_ms = link.last_ack_ms.unwrap_or_default().max(*connected_ms);
                 if link.waiting_batches > 0 && boot_ms - last_progress_ms > ACK_OVERDUE_MS {

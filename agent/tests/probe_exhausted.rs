@@ -29,6 +29,9 @@ async fn descriptor_exhaustion_reports_agent_fault() {
 
     let observation = probe::run(&context, &spec, &check).await;
     drop(open_files);
-    assert_eq!((observation.outcome, observation.reason), (Outcome::Unsupported, Some(Reason::AgentFault)));
+    assert_eq!(
+        (observation.outcome, observation.reason),
+        (Outcome::Unsupported, Some(Reason::AgentFault))
+    );
     assert!(observation.message.contains("file descriptor"), "{}", observation.message);
 }

@@ -45,7 +45,13 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
         body["regions"] = json!(options.from);
     }
     let path = if options.preview { "checks?preview=true" } else { "checks" };
-    request_and_print(&client()?, path, &fields::apply_assignments(body, &options.set)?, options.output).await
+    request_and_print(
+        &client()?,
+        path,
+        &fields::apply_assignments(body, &options.set)?,
+        options.output,
+    )
+    .await
 }
 
 /// Requests a check, and prints each region's result as it arrives.

@@ -148,7 +148,8 @@ impl Arguments {
     /// Runs the selected subcommand and returns its exit code.
     pub fn run(self) -> LocalBoxFuture<'static, anyhow::Result<ExitCode>> {
         Box::pin(async move {
-            let env_ca_file = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
+            let env_ca_file =
+                std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
             if let Some(file) = self.ca_file.or_else(|| env_ca_file.map(PathBuf::from)) {
                 client::trust_ca_file(&file)?;
             }

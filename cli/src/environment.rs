@@ -45,7 +45,9 @@ impl Environment {
             let requested = parse_base_url("HYPERVERGE_URL", url)?;
             let signed_in = client.base_url().to_owned();
             if Url::parse(&requested) != Url::parse(&signed_in) {
-                return Err(ClientError::ControlPlaneMismatch { wanted: requested, signed_in }.into());
+                return Err(
+                    ClientError::ControlPlaneMismatch { wanted: requested, signed_in }.into()
+                );
             }
         }
         Ok(client)
@@ -79,7 +81,9 @@ mod tests {
         for equivalent_url in ["", "http://production.example/\n", "HTTP://Production.example:80"] {
             assert!(is_accepted(equivalent_url), "{equivalent_url}");
         }
-        for different_url in ["http://staging.example", "http://production.example/staging", "staging"] {
+        for different_url in
+            ["http://staging.example", "http://production.example/staging", "staging"]
+        {
             assert!(!is_accepted(different_url), "{different_url}");
         }
     }

@@ -17,14 +17,18 @@ pub(crate) fn print_votes(count: &VoteCount, indent: &str) {
 pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
     for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
         let reason = if is_recheck {
-"to see whether it still fails".to_owned()
-} else {
-format!("after a failure in {region}")
-};
+            "to see whether it still fails".to_owned()
+        } else {
+            format!("after a failure in {region}")
+        };
         print::line("");
         print::line(&format!("Confirmation checks at {asked_at} {reason}"));
         for confirmation in orders {
-            print::line(&format!("  {}: {}", confirmation.region, describe_confirmation(confirmation)));
+            print::line(&format!(
+                "  {}: {}",
+                confirmation.region,
+                describe_confirmation(confirmation)
+            ));
         }
     }
 
@@ -83,7 +87,8 @@ pub(crate) fn print_group(group: Option<&ExplainedGroup>) {
     print::line(&format!("  cause         {} {}", group.cause.kind, group.cause.value));
     print::line(&format!("  notified with {}, incident {}", group.lead.name, group.lead.id));
     print::line(&format!("  this one      {}", group.told));
-    let resolution = group.resolved_at.map_or("not resolved".to_owned(), |time| format!("resolved at {time}"));
+    let resolution =
+        group.resolved_at.map_or("not resolved".to_owned(), |time| format!("resolved at {time}"));
     let total = group.member_count;
     let unresolved = group.unresolved_count;
     let opened_at = group.opened_at;
@@ -100,7 +105,10 @@ pub(crate) fn print_group(group: Option<&ExplainedGroup>) {
 
     let omitted = u64::from(total).saturating_sub(rows.len() as u64);
     if omitted > 0 {
-        print::line(&format!("  and {omitted} more: hyperverge incidents list --group {}", group.id));
+        print::line(&format!(
+            "  and {omitted} more: hyperverge incidents list --group {}",
+            group.id
+        ));
     }
 }
 
@@ -128,7 +136,11 @@ pub(crate) fn print_notifications(
 
 fn format_delivery(delivery: &ExplainedDelivery, group: Option<&ExplainedGroup>) -> String {
     let channel = delivery.channel.as_deref().unwrap_or("a deleted channel");
-    let recipient = if delivery.recipient.is_empty() { String::new() } else { format!(" {}", delivery.recipient) };
+    let recipient = if delivery.recipient.is_empty() {
+        String::new()
+    } else {
+        format!(" {}", delivery.recipient)
+    };
     let lead = group.map_or("a group", |group| &group.lead.name);
     let via_group = display_or_empty(&delivery.through.map(|_| format!(" (through {lead})")));
     let attempts = match delivery.attempts {

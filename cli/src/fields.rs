@@ -98,7 +98,8 @@ fn parse_value(field: &str, text: &str) -> Value {
     if STRING_LIST_FIELDS.contains(&field) {
         return serde_saphyr::from_str::<Vec<String>>(text).map_or(json!(text), Value::from);
     }
-    let matches_field = |entry: &&str| *entry == field || entry.ends_with('.') && field.starts_with(entry);
+    let matches_field =
+        |entry: &&str| *entry == field || entry.ends_with('.') && field.starts_with(entry);
     if STRING_FIELDS.iter().any(matches_field) || trimmed.starts_with("{{") {
         return json!(text);
     }
@@ -129,7 +130,10 @@ mod tests {
         let pairs = ["interval=30s", "policy.fail_after=3", "labels.k8s.io/app=a=b", "runbook="];
         let expected = json!({ "name": "shop", "interval": "30s", "policy": { "fail_after": 3 },
             "labels": { "k8s.io/app": "a=b" }, "runbook": null });
-        assert_eq!(apply_assignments(json!({ "name": "shop" }), &pairs.map(str::to_owned)).unwrap(), expected);
+        assert_eq!(
+            apply_assignments(json!({ "name": "shop" }), &pairs.map(str::to_owned)).unwrap(),
+            expected
+        );
         assert!(apply_assignments(json!({}), &["interval".to_owned()]).is_err());
     }
 

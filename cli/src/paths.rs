@@ -15,7 +15,8 @@ pub(crate) async fn trace(monitor: &str, output: Output) -> Result<()> {
 
 /// Prints a network path, one hop per line.
 pub(crate) fn print_path(path: &RegionPath) {
-    let destination = display_or_empty(&path.address.as_ref().map(|address| format!(" to {address}")));
+    let destination =
+        display_or_empty(&path.address.as_ref().map(|address| format!(" to {address}")));
     print::line(&format!("{}{destination}: {}.", path.region, path.summary));
     for Hop { number, address, round_trip_ms } in &path.hops {
         let address = address.as_deref().unwrap_or("hidden");

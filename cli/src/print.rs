@@ -75,10 +75,10 @@ fn to_escaped_json(value: &Value) -> String {
     let mut text = String::new();
     for c in format!("{value:#}").chars() {
         if is_control(c) && c != '\n' {
-text.push_str(&format!("\\u{:04x}", u32::from(c)))
-} else {
-text.push(c)
-}
+            text.push_str(&format!("\\u{:04x}", u32::from(c)))
+        } else {
+            text.push(c)
+        }
     }
     text
 }

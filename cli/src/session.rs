@@ -64,7 +64,10 @@ pub(crate) fn decode_response<T: DeserializeOwned>(response: &Value) -> Result<T
 
 /// Parses a command-line argument for a request field, with the same rules and error messages as
 /// the control plane.
-pub(crate) fn parse_argument<T: DeserializeOwned>(field: &str, text: &str) -> Result<T, ClientError> {
+pub(crate) fn parse_argument<T: DeserializeOwned>(
+    field: &str,
+    text: &str,
+) -> Result<T, ClientError> {
     hyperverge_protocol::json::read(json!(text).to_string().as_bytes()).map_err(|problems| {
         let rule = problems.into_iter().next().map(|problem| problem.rule).unwrap_or_default();
         let problem = FieldProblem::new(field, rule);
@@ -107,7 +110,9 @@ pub(crate) fn client() -> Result<Client> {
     let environment = Environment::read();
     match environment.token_client()? {
         Some(client) => Ok(client),
-        None => environment.session_client(TokenFile::for_current_user().context("finding the tokens")?),
+        None => {
+            environment.session_client(TokenFile::for_current_user().context("finding the tokens")?)
+        }
     }
 }
 
@@ -115,7 +120,9 @@ pub(crate) fn client() -> Result<Client> {
 pub(crate) async fn resolve_monitor_id(client: &Client, name_or_id: &str) -> Result<String> {
     let mut pages = Paginator::new(client, "monitors");
     while let Some(monitors) = pages.next_page::<Page<Monitor>, Monitor>().await? {
-        let is_match = |monitor: &&Monitor| monitor.spec.name == name_or_id || monitor.id.to_string() == name_or_id;
+        let is_match = |monitor: &&Monitor| {
+            monitor.spec.name == name_or_id || monitor.id.to_string() == name_or_id
+        };
         if let Some(monitor) = monitors.iter().find(is_match) {
             return Ok(monitor.id.to_string());
         }
@@ -147,7 +154,11 @@ pub(crate) fn not_found(detail: &str) -> ClientError {
 }
 
 /// Builds an error for fields that failed validation.
-pub(crate) fn validation_error(title: &str, detail: &str, errors: Vec<FieldProblem>) -> ClientError {
+pub(crate) fn validation_error(
+    title: &str,
+    detail: &str,
+    errors: Vec<FieldProblem>,
+) -> ClientError {
     ClientError::Problem {
         method: reqwest::Method::POST,
         path: String::new(),
@@ -161,11 +172,9 @@ pub(crate) fn validation_error(title: &str, detail: &str, errors: Vec<FieldProbl
 /// Percent-encodes `text` for use as a query parameter value.
 pub(crate) fn encode_query_value(text: &str) -> String {
     let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
-    let encode_byte = |byte: u8| if is_unreserved(byte) {
-char::from(byte).to_string()
-} else {
-format!("%{byte:02X}")
-};
+    let encode_byte = |byte: u8| {
+        if is_unreserved(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }
+    };
     text.bytes().map(encode_byte).collect()
 }
 
@@ -174,8 +183,9 @@ pub(crate) fn with_query<'a>(
     path: &str,
     parameters: impl IntoIterator<Item = (&'a str, Option<String>)>,
 ) -> String {
-    let pair =
-        |(name, value): (&str, Option<String>)| Some(format!("{name}={}", encode_query_value(&value?)));
+    let pair = |(name, value): (&str, Option<String>)| {
+        Some(format!("{name}={}", encode_query_value(&value?)))
+    };
     let query: Vec<_> = parameters.into_iter().filter_map(pair).collect();
     if query.is_empty() { path.to_owned() } else { format!("{path}?{}", query.join("&")) }
 }
@@ -188,7 +198,8 @@ mod tests {
     #[test]
     fn invalid_argument_error_includes_field_and_rule() {
         assert_eq!(parse_argument::<Role>("role", "admin").unwrap(), Role::Admin);
-        let Err(ClientError::Problem { status, errors, .. }) = parse_argument::<Role>("role", "boss")
+        let Err(ClientError::Problem { status, errors, .. }) =
+            parse_argument::<Role>("role", "boss")
         else {
             panic!("accepted");
         };
@@ -198,10 +209,15 @@ mod tests {
 
     #[test]
     fn path_segments_are_validated_and_query_values_encoded() {
-        assert!(validate_path_segment("0198-ab").is_ok() && validate_path_segment("shop-2").is_ok());
+        assert!(
+            validate_path_segment("0198-ab").is_ok() && validate_path_segment("shop-2").is_ok()
+        );
         for text in ["", "../x", "a/b", "a?b", "a b"] {
             assert!(validate_path_segment(text).is_err(), "{text}");
         }
-        assert_eq!(encode_query_value("2026-01-31T13:00:00+01:00"), "2026-01-31T13%3A00%3A00%2B01%3A00");
+        assert_eq!(
+            encode_query_value("2026-01-31T13:00:00+01:00"),
+            "2026-01-31T13%3A00%3A00%2B01%3A00"
+        );
     }
 }

@@ -75,7 +75,9 @@ fn print_status(counts: &BoardCounts, incidents: &[Incident]) {
     if incidents.is_empty() {
         return print::line("No incident is open.");
     }
-    let rows: Vec<_> =
-        incidents.iter().map(|incident| row![incident.started_at, incident.state, incident.summary]).collect();
+    let rows: Vec<_> = incidents
+        .iter()
+        .map(|incident| row![incident.started_at, incident.state, incident.summary])
+        .collect();
     print::table(&["SINCE", "STATE", "INCIDENT"], &rows);
 }

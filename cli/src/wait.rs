@@ -38,7 +38,9 @@ pub async fn poll_until<T>(
 
     match tokio::time::timeout(timeout, poll_loop).await {
         Ok(result) => result,
-        Err(_) => bail!("timed out after {} s: {description}; last seen: {last_state}", timeout.as_secs()),
+        Err(_) => {
+            bail!("timed out after {} s: {description}; last seen: {last_state}", timeout.as_secs())
+        }
     }
 }
 
@@ -67,7 +69,11 @@ mod tests {
         let mut polls = 0;
         let value = poll_until("three looks", Duration::from_secs(5), async || {
             polls += 1;
-            Ok(if polls == 3 { PollStatus::Ready(polls) } else { PollStatus::Pending(polls.to_string()) })
+            Ok(if polls == 3 {
+                PollStatus::Ready(polls)
+            } else {
+                PollStatus::Pending(polls.to_string())
+            })
         });
         assert_eq!(value.await.expect("in time"), 3);
     }

@@ -113,10 +113,10 @@ impl App {
     ) -> anyhow::Result<Self> {
         let ValidatedConfig { source, settings, sources, certificate, roots } = configured;
         let on_missing_keys = if known_keys::has_registered_keys(&store).await? {
-OnMissingKey::Fail
-} else {
-OnMissingKey::Create
-};
+            OnMissingKey::Fail
+        } else {
+            OnMissingKey::Create
+        };
         let keys = keys::load(&settings, roles.signs_assignments(), on_missing_keys)?;
         let keys = known_keys::finish_pending_rotation(&store, &settings, keys).await?;
         known_keys::register_or_verify(&store, &keys).await?;
@@ -136,19 +136,19 @@ OnMissingKey::Create
         }
 
         let listen = if sources.is_set("server.listen") {
-settings.server.listen.clone()
-} else {
-with_port(&settings.server.listen, roles.default_port())
-};
+            settings.server.listen.clone()
+        } else {
+            with_port(&settings.server.listen, roles.default_port())
+        };
         let listener =
             TcpListener::bind(&listen).await.with_context(|| format!("server.listen: {listen}"))?;
         let server_address = listener.local_addr().context("server.listen")?;
 
         let link = if roles.contains(Role::Gateway) {
-Some(bind(&settings.link.listen, &keys)?)
-} else {
-None
-};
+            Some(bind(&settings.link.listen, &keys)?)
+        } else {
+            None
+        };
         let (link_endpoint, link_address) = link.unzip();
         if let Some(address) = link_address {
             info!(%address, "the link listens");
@@ -168,15 +168,28 @@ None
             version = env!("CARGO_PKG_VERSION"),
             "listening"
         );
-        let reload = Some(ConfigReloader { source, settings, certificate, bound_addresses, hangups });
-        Ok(Self { shared, readiness, listener: Some(listener), reload, link_endpoint, upkeep_enabled })
+        let reload =
+            Some(ConfigReloader { source, settings, certificate, bound_addresses, hangups });
+        Ok(Self {
+            shared,
+            readiness,
+            listener: Some(listener),
+            reload,
+            link_endpoint,
+            upkeep_enabled,
+        })
     }
 
     async fn spawn_tasks(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
         let upkeep_enabled = self.upkeep_enabled;
         let stop = tasks.stop.clone();
-        let process = TaskContext { shared: shared.clone(), roles: roles.clone(), can_scrub_database: upkeep_enabled, stop };
+        let process = TaskContext {
+            shared: shared.clone(),
+            roles: roles.clone(),
+            can_scrub_database: upkeep_enabled,
+            stop,
+        };
         tasks.spawn_periodic(&process, None);
 
         if roles.contains(Role::Api) {
@@ -185,7 +198,9 @@ None
             presence::run_once(shared, shared.instance_id).await.ok();
         }
         tasks.spawn_periodic(&process, Some(Role::Api));
-        if let Some(host) = SingleHostSetup::detect(&shared.settings()).filter(|_| roles.contains(Role::Api)) {
+        if let Some(host) =
+            SingleHostSetup::detect(&shared.settings()).filter(|_| roles.contains(Role::Api))
+        {
             one_host::invite_owner(shared, &host).await?;
             tasks.spawn("setup", one_host::enrol_agent(shared.clone(), host, tasks.stop.clone()));
         }

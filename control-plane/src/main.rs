@@ -203,7 +203,11 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     app::serve(configured, roles, hangups, stop).await
 }
 
-async fn handle_shutdown_signals(mut terminate: Signal, mut interrupt: Signal, stop: CancellationToken) {
+async fn handle_shutdown_signals(
+    mut terminate: Signal,
+    mut interrupt: Signal,
+    stop: CancellationToken,
+) {
     let mut next_signal = async || {
         tokio::select! { _ = terminate.recv() => "SIGTERM", _ = interrupt.recv() => "SIGINT" }
     };
@@ -220,7 +224,9 @@ async fn handle_shutdown_signals(mut terminate: Signal, mut interrupt: Signal, s
 async fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     let roles = Roles::new(roles);
     let configured = startup::load_for_startup(source.source()?, &roles)?;
-    if let Some(warning) = rotation::check_keys(&configured.settings, roles.signs_assignments()).await? {
+    if let Some(warning) =
+        rotation::check_keys(&configured.settings, roles.signs_assignments()).await?
+    {
         writeln!(std::io::stderr(), "warning: {warning}").context("standard error")?;
     }
     let keys_dir = configured.settings.keys_dir();

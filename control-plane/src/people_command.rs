@@ -1,6 +1,6 @@
 //! The `people recover` and `people link` commands.
 
-use super::{open_existing, read_or_generate_password, print};
+use super::{open_existing, print, read_or_generate_password};
 use clap::Subcommand;
 use hyperverge_control_base::settings::SettingsArgs;
 use hyperverge_control_plane::recovery;
@@ -37,12 +37,19 @@ impl PeopleCommand {
                 let (password, is_generated) = read_or_generate_password()?;
                 let warnings =
                     recovery::recover_account(&store, &settings, &email, password.clone()).await?;
-                let password_note =
-                    if is_generated { format!(", shown only now: {password}") } else { String::new() };
-                (format!("{email} has no second factor, and a new password{password_note}"), warnings)
+                let password_note = if is_generated {
+                    format!(", shown only now: {password}")
+                } else {
+                    String::new()
+                };
+                (
+                    format!("{email} has no second factor, and a new password{password_note}"),
+                    warnings,
+                )
             }
             Self::Link { email, subject, .. } => {
-                let warnings = recovery::link_sso_account(&store, &settings, &email, &subject).await?;
+                let warnings =
+                    recovery::link_sso_account(&store, &settings, &email, &subject).await?;
                 (format!("{email} is linked to {subject}"), warnings)
             }
         };

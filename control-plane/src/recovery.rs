@@ -41,8 +41,10 @@ pub async fn recover_account(
         methods::allows_passwords(&mut tx, &settings.oidc, user.organisation).await?;
     tx.commit().await?;
 
-    let description = "An operator gave your account a new password, and removed its second factor.";
-    let message = AccountEmail::security_notice(&user, "Your HyperVerge account was recovered", description);
+    let description =
+        "An operator gave your account a new password, and removed its second factor.";
+    let message =
+        AccountEmail::security_notice(&user, "Your HyperVerge account was recovered", description);
     let mut warnings = Vec::from_iter(send_email(settings, message).await);
     if is_suspended {
         warnings.push(
@@ -69,7 +71,9 @@ pub async fn link_sso_account(
 
     let author = Author::host_command(user.organisation);
     let linked = oidc::link_subject(&mut tx, &settings.oidc, &author, &user, subject).await?;
-    let Some(message) = linked.map_err(|problem| anyhow!("{problem}"))? else { return Ok(Vec::new()) };
+    let Some(message) = linked.map_err(|problem| anyhow!("{problem}"))? else {
+        return Ok(Vec::new());
+    };
     tx.commit().await?;
     Ok(Vec::from_iter(send_email(settings, message).await))
 }

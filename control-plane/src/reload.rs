@@ -6,7 +6,7 @@
 use crate::limits::CERTIFICATE_POLL_INTERVAL;
 use crate::server::Certificate;
 use crate::startup;
-use hyperverge_control_base::settings::{BoundAddresses, Settings, ConfigLoader, postgres_urls};
+use hyperverge_control_base::settings::{BoundAddresses, ConfigLoader, Settings, postgres_urls};
 use hyperverge_control_base::telemetry;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_logging::{error, info, warn};
@@ -103,7 +103,8 @@ fn keep_startup_settings(old: &Settings, mut new: Settings) -> Settings {
     new.server.listen.clone_from(&old.server.listen);
     new.link.listen.clone_from(&old.link.listen);
     // New database credentials don't require a restart, because the store reloads them on demand.
-    let [before, after] = [old, &new].map(|settings| postgres_urls::parse_servers(settings.database.url.expose()));
+    let [before, after] =
+        [old, &new].map(|settings| postgres_urls::parse_servers(settings.database.url.expose()));
     let is_same_database =
         before.ok().zip(after.ok()).is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
     if old.sqlite_file().is_some() || !is_same_database {

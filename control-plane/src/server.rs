@@ -12,8 +12,8 @@
 
 mod connection;
 mod connection_limit;
-mod health;
 mod drain;
+mod health;
 mod listen;
 mod observe;
 mod probe;

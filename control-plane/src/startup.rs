@@ -4,16 +4,18 @@
 //! Validation has no side effects, and reports all problems at once. After the database is opened,
 //! [`known_keys`] verifies the keys against it.
 
+mod build_warnings;
 mod key_files;
 pub mod known_keys;
-mod build_warnings;
 
 pub use build_warnings::incomplete_build_warning;
 
 use crate::server::{Certificate, TlsError};
 use hyperverge_control_base::keys::KeyFileError;
 use hyperverge_control_base::roles::{Role, Roles};
-use hyperverge_control_base::settings::{LoadError, LoadedSettings, Settings, ConfigLoader, SettingSources};
+use hyperverge_control_base::settings::{
+    ConfigLoader, LoadError, LoadedSettings, SettingSources, Settings,
+};
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_trust::{CaFileError, Roots};
 use sqlx::sqlite::SqliteConnectOptions;
@@ -69,7 +71,10 @@ pub fn load_for_reload(source: ConfigLoader) -> Result<ValidatedConfig, StartupE
 ///
 /// # Errors
 /// Returns all problems found, each with the origin of the setting.
-pub fn load_for_startup(mut source: ConfigLoader, roles: &Roles) -> Result<ValidatedConfig, StartupError> {
+pub fn load_for_startup(
+    mut source: ConfigLoader,
+    roles: &Roles,
+) -> Result<ValidatedConfig, StartupError> {
     roles.apply_port_override(&mut source.environment);
     load_and_validate(source, |settings, sources| {
         let mut problems = key_files::validate(settings, roles.signs_assignments());
@@ -106,10 +111,10 @@ fn load_and_validate(
 
     problems.extend(extra_checks(&settings, &sources));
     if problems.is_empty() {
-Ok(ValidatedConfig { source, settings, sources, certificate, roots })
-} else {
-Err(StartupError::Multiple(problems))
-}
+        Ok(ValidatedConfig { source, settings, sources, certificate, roots })
+    } else {
+        Err(StartupError::Multiple(problems))
+    }
 }
 
 /// Returns an error if this host can't bind the IP address. The port isn't tested, because a

@@ -44,7 +44,8 @@ pub fn parse_rfc3339(text: &str) -> Option<i64> {
 
     let text = format!("{datetime}.{fraction:.3}{offset}");
     let pieces = Pieces::parse(&text).ok()?;
-    let offset_secs = Some(pieces.to_numeric_offset()?.seconds()).filter(|secs| secs.abs() < SECS_PER_DAY)?;
+    let offset_secs =
+        Some(pieces.to_numeric_offset()?.seconds()).filter(|secs| secs.abs() < SECS_PER_DAY)?;
     // jiff clamps a leap second to 59, so add the second back.
     let leap_secs = i32::from(datetime.ends_with("60"));
     let local_ms = millis(pieces.date().to_datetime(pieces.time()?));

@@ -137,7 +137,9 @@ impl Visitor<'_> for SpanVisitor {
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<Span, E> {
         match (text.parse(), text.trim().parse()) {
-            (Err(SpanError::NoUnit), Ok(number)) if self.default_unit.is_some() => self.visit_number(number),
+            (Err(SpanError::NoUnit), Ok(number)) if self.default_unit.is_some() => {
+                self.visit_number(number)
+            }
             (result, _) => result.map_err(E::custom),
         }
     }
@@ -199,9 +201,9 @@ mod tests {
         struct Durations {
             #[serde(default, deserialize_with = "some_seconds")]
             #[serde(rename = "clear")]
-unit_optional: Option<Span>,
+            unit_optional: Option<Span>,
             #[serde(rename = "unclear")]
-unit_required: Option<Span>,
+            unit_required: Option<Span>,
         }
         for json in [r#"{"clear":30}"#, r#"{"clear":"30"}"#, r#"{"clear":30.0}"#] {
             let times: Durations = serde_json::from_str(json).expect(json);

@@ -80,7 +80,8 @@ pub fn open_with_any<'a>(
     envelope: &'a Envelope,
     keys: &[VerifyingKey],
 ) -> Result<&'a Bytes, EnvelopeError> {
-    let matches_key_id = |key: &&VerifyingKey| envelope.key_id == Fingerprint::from_key(key).as_bytes()[..];
+    let matches_key_id =
+        |key: &&VerifyingKey| envelope.key_id == Fingerprint::from_key(key).as_bytes()[..];
     open(purpose, envelope, keys.iter().find(matches_key_id).ok_or(EnvelopeError::WrongKey)?)
 }
 
@@ -99,7 +100,10 @@ mod tests {
         let sealed = seal(Purpose::ResultBatch, Bytes::from_static(b"rows"), &key);
         let public_key = key.verifying_key();
 
-        assert_eq!(open(Purpose::ResultBatch, &sealed, &public_key).map(|p| &p[..]), Ok(&b"rows"[..]));
+        assert_eq!(
+            open(Purpose::ResultBatch, &sealed, &public_key).map(|p| &p[..]),
+            Ok(&b"rows"[..])
+        );
         assert_eq!(
             open(Purpose::AssignmentSet, &sealed, &public_key),
             Err(EnvelopeError::BadSignature)

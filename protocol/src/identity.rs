@@ -42,8 +42,10 @@ impl Fingerprint {
         Self(Sha256::digest(key.as_bytes()).into())
     }
 
-#[deprecated(note = "renamed to `from_key`")]
-pub fn of(key: &VerifyingKey) -> Self { Self::from_key(key) }
+    #[deprecated(note = "renamed to `from_key`")]
+    pub fn of(key: &VerifyingKey) -> Self {
+        Self::from_key(key)
+    }
 
     /// Creates a fingerprint from its 32 raw bytes.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, IdentityError> {
@@ -118,7 +120,7 @@ pub fn fingerprint(key: &SigningKey) -> Fingerprint {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MAX_KEYS_PER_KIND as KEYS_OF_A_KIND};
+pub use self::MAX_KEYS_PER_KIND as KEYS_OF_A_KIND;
 
 #[cfg(test)]
 mod tests {

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 pub use crate::legacy::node_of;
 pub use details::{Details, DnsFacts, FailedAddress, HttpFacts, IcmpFacts, TlsFacts};
-pub use headers::{ResponseHeader, AnswerHeader};
+pub use headers::{AnswerHeader, ResponseHeader};
 pub use measurements::Measurements;
 pub use node::with_node;
 pub use steps::StepResult;
@@ -256,6 +256,8 @@ impl Observation {
         }
     }
 
-#[deprecated(note = "renamed to `new`")]
-pub fn bare(outcome: Outcome, reason: Option<Reason>, message: impl Into<String>) -> Self { Self::new(outcome, reason, message) }
+    #[deprecated(note = "renamed to `new`")]
+    pub fn bare(outcome: Outcome, reason: Option<Reason>, message: impl Into<String>) -> Self {
+        Self::new(outcome, reason, message)
+    }
 }

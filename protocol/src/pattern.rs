@@ -168,7 +168,7 @@ fn map_build_error(error: &dyn std::error::Error, too_large: bool) -> PatternErr
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{PatternError as PatternRule};
+pub use self::PatternError as PatternRule;
 
 #[cfg(test)]
 mod tests {

@@ -73,7 +73,9 @@ impl Override {
     /// sets `database.url`. Returns `None` if the variable is not a setting.
     pub fn from_env(name: &str, text: &str) -> Option<Self> {
         let ignored_prefixes = [TEST_ENV_PREFIX, BACKUP_ENV_PREFIX, AGENT_ENV_PREFIX];
-        if IGNORED_ENV_VARS.contains(&name) || ignored_prefixes.iter().any(|prefix| name.starts_with(prefix)) {
+        if IGNORED_ENV_VARS.contains(&name)
+            || ignored_prefixes.iter().any(|prefix| name.starts_with(prefix))
+        {
             return None;
         }
         let key = name.strip_prefix(ENV_PREFIX)?.to_ascii_lowercase().replace("__", ".");
@@ -124,7 +126,9 @@ where
     }
 
     for setting in overrides {
-        layers.set(&setting.key, &setting.source_name, |current| parse_as_type_of(current, &setting.text));
+        layers.set(&setting.key, &setting.source_name, |current| {
+            parse_as_type_of(current, &setting.text)
+        });
     }
     layers.finish(&defaults)
 }
@@ -141,11 +145,13 @@ impl Layers {
     fn add_file(&mut self, file_name: &str, table: &Table) {
         for key in dotted_keys(table) {
             let Some(value) = lookup(table, &key) else { continue };
-            self.set(&key, file_name, |current| if current.type_str() == value.type_str() {
-Ok(value.clone())
-} else {
-Err(type_error_message(current))
-});
+            self.set(&key, file_name, |current| {
+                if current.type_str() == value.type_str() {
+                    Ok(value.clone())
+                } else {
+                    Err(type_error_message(current))
+                }
+            });
         }
     }
 

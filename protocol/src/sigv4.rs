@@ -33,11 +33,12 @@ pub fn sign(keys: &AwsSigv4, request: &Request<'_>, now_ms: i64) -> Vec<(&'stati
     let is_unsigned = |(name, value): &(&str, &str)| {
         name.eq_ignore_ascii_case("x-amz-content-sha256") && value.trim() == UNSIGNED_PAYLOAD
     };
-    let body_hash = if request.headers.iter().any(is_unsigned) || keys.service == VPC_LATTICE_SERVICE {
-UNSIGNED_PAYLOAD.to_owned()
-} else {
-hex::encode(Sha256::digest(request.body))
-};
+    let body_hash =
+        if request.headers.iter().any(is_unsigned) || keys.service == VPC_LATTICE_SERVICE {
+            UNSIGNED_PAYLOAD.to_owned()
+        } else {
+            hex::encode(Sha256::digest(request.body))
+        };
 
     let is_s3 = keys.service == "s3";
     let mut auth_headers = vec![("x-amz-date", time.clone())];
@@ -53,11 +54,15 @@ hex::encode(Sha256::digest(request.body))
         .chain(amz_headers)
         .map(|(name, value)| (name.to_ascii_lowercase(), collapse_whitespace(value)))
         .collect();
-    let canonical_headers: String = headers.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
+    let canonical_headers: String =
+        headers.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
     let signed_headers = headers.keys().map(String::as_str).collect::<Vec<_>>().join(";");
     let path = canonical_path(request.url, is_s3);
     let query = canonical_query(request.url);
-    let canonical_request = format!("{}\n{path}\n{query}\n{canonical_headers}\n{signed_headers}\n{body_hash}", request.method);
+    let canonical_request = format!(
+        "{}\n{path}\n{query}\n{canonical_headers}\n{signed_headers}\n{body_hash}",
+        request.method
+    );
 
     let scope = [day, &keys.region, &keys.service, "aws4_request"];
     let secret = format!("AWS4{}", keys.secret_access_key).into_bytes();
@@ -66,7 +71,8 @@ hex::encode(Sha256::digest(request.body))
     let hash = hex::encode(Sha256::digest(canonical_request));
     let signature = hex::encode(hmac(&key, &format!("{ALGORITHM}\n{time}\n{scope}\n{hash}")));
     let credential = format!("Credential={}/{scope}", keys.access_key_id);
-    let value = format!("{ALGORITHM} {credential}, SignedHeaders={signed_headers}, Signature={signature}");
+    let value =
+        format!("{ALGORITHM} {credential}, SignedHeaders={signed_headers}, Signature={signature}");
     auth_headers.push(("authorization", value));
     auth_headers
 }

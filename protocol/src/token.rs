@@ -127,13 +127,17 @@ pub fn check_addresses(addresses: &[String], url: Option<&str>) -> Result<(), To
     if addresses.len() > MAX_GATEWAY_ADDRESSES {
         return invalid("addresses", "must hold 1 to 16 addresses");
     }
-    if addresses.iter().any(|address| address.len() > limits::MAX_SHORT_TEXT_BYTES || !address.contains(':')) {
+    if addresses
+        .iter()
+        .any(|address| address.len() > limits::MAX_SHORT_TEXT_BYTES || !address.contains(':'))
+    {
         return invalid("addresses", "must each be host:port");
     }
 
     let is_http =
         |url: &str| url::Url::parse(url).is_ok_and(|url| url.scheme().starts_with("http"));
-    if url.is_some_and(|url| url.len() > MAX_ENCODED_BYTES || !url.contains("://") || !is_http(url)) {
+    if url.is_some_and(|url| url.len() > MAX_ENCODED_BYTES || !url.contains("://") || !is_http(url))
+    {
         return invalid("url", "must be an http or https URL");
     }
     Ok(())
@@ -152,7 +156,7 @@ pub fn key_fingerprint(hex_key: &str) -> Option<Fingerprint> {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MAX_ENCODED_BYTES as TEXT_BYTES};
+pub use self::MAX_ENCODED_BYTES as TEXT_BYTES;
 
 #[cfg(test)]
 mod tests {

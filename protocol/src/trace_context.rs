@@ -42,16 +42,27 @@ impl TraceSeed {
     ///
     /// This derivation must not change, because stored results and agents of all versions depend on
     /// it.
-    pub fn context_for_check(self, slot: i64, confirmation_id: Uuid, confirmation_index: i64) -> TraceContext {
-        let (id, index) = if confirmation_index > 0 { (confirmation_id, confirmation_index) } else { (Uuid::nil(), 0) };
+    pub fn context_for_check(
+        self,
+        slot: i64,
+        confirmation_id: Uuid,
+        confirmation_index: i64,
+    ) -> TraceContext {
+        let (id, index) = if confirmation_index > 0 {
+            (confirmation_id, confirmation_index)
+        } else {
+            (Uuid::nil(), 0)
+        };
         let seed = self.0.get().to_be_bytes();
         let bytes: [u8; 24] =
             truncated_sha256(&[&seed, &slot.to_be_bytes(), id.as_bytes(), &index.to_be_bytes()]);
         TraceContext { trace_id: from_fn(|i| bytes[i]), span_id: from_fn(|i| bytes[16 + i]) }
     }
 
-#[deprecated(note = "renamed to `context_for_check`")]
-pub fn check(self, slot: i64, confirmation_id: Uuid, confirmation_index: i64) -> TraceContext { self.context_for_check(slot, confirmation_id, confirmation_index) }
+    #[deprecated(note = "renamed to `context_for_check`")]
+    pub fn check(self, slot: i64, confirmation_id: Uuid, confirmation_index: i64) -> TraceContext {
+        self.context_for_check(slot, confirmation_id, confirmation_index)
+    }
 }
 
 /// Identifies a span and the trace that it belongs to.

@@ -8,8 +8,8 @@
 //! dated rows.
 
 use crate::limits::{
-    MAX_MISSED_RANGES_PER_BATCH, EMPTY_BATCH_INTERVAL_MS, MAX_BATCH_DELAY_MS, URGENT_BATCH_DELAY_MS, MIN_URGENT_BATCH_INTERVAL_MS,
-    SEAL_RETRY_DELAY_MS,
+    EMPTY_BATCH_INTERVAL_MS, MAX_BATCH_DELAY_MS, MAX_MISSED_RANGES_PER_BATCH,
+    MIN_URGENT_BATCH_INTERVAL_MS, SEAL_RETRY_DELAY_MS, URGENT_BATCH_DELAY_MS,
 };
 use crate::missed::{MissedRange, MissedRanges};
 use hyperverge_protocol::limits::{MAX_BATCH_BYTES, MAX_BATCH_ROWS};
@@ -135,7 +135,9 @@ impl Batcher {
         let idle_deadline = self.sealed_at_ms + EMPTY_BATCH_INTERVAL_MS;
         let rows_deadline = self.pending_since_ms.map(|since| since + MAX_BATCH_DELAY_MS);
         let earliest_urgent_seal = self.sealed_at_ms + MIN_URGENT_BATCH_INTERVAL_MS;
-        let urgent_deadline = self.urgent_since_ms.map(|since| (since + URGENT_BATCH_DELAY_MS).max(earliest_urgent_seal));
+        let urgent_deadline = self
+            .urgent_since_ms
+            .map(|since| (since + URGENT_BATCH_DELAY_MS).max(earliest_urgent_seal));
         [rows_deadline, urgent_deadline].into_iter().flatten().fold(idle_deadline, i64::min)
     }
 
@@ -168,7 +170,8 @@ impl Batcher {
             }
         }
 
-        if complete_through_ms.is_some() && self.ready_drafts.back().is_none_or(|last| last.undated) {
+        if complete_through_ms.is_some() && self.ready_drafts.back().is_none_or(|last| last.undated)
+        {
             self.ready_drafts.push_back(DraftBatch::default());
         }
         if let Some(last) = self.ready_drafts.back_mut() {
@@ -188,7 +191,12 @@ impl Batcher {
         let rows = std::mem::take(&mut self.rows);
         let rows_bytes = std::mem::take(&mut self.bytes);
         let undated = self.undated;
-        self.ready_drafts.push_back(DraftBatch { rows, rows_bytes, undated, ..DraftBatch::default() });
+        self.ready_drafts.push_back(DraftBatch {
+            rows,
+            rows_bytes,
+            undated,
+            ..DraftBatch::default()
+        });
     }
 }
 
@@ -227,13 +235,21 @@ mod tests {
 
         batcher.take(None, 2_100);
         batcher.handle_row(row(2), 10, false, 2_150);
-        assert_eq!(batcher.next_seal_ms(), 2_150 + MAX_BATCH_DELAY_MS, "that was news, this is not");
+        assert_eq!(
+            batcher.next_seal_ms(),
+            2_150 + MAX_BATCH_DELAY_MS,
+            "that was news, this is not"
+        );
         batcher.handle_row(row(3), 10, false, 2_200);
         batcher.mark_urgent(2_200);
         assert_eq!(batcher.next_seal_ms(), 2_100 + MIN_URGENT_BATCH_INTERVAL_MS);
         batcher.handle_row(row(4), 10, false, 2_550);
         batcher.mark_urgent(2_550);
-        assert_eq!(batcher.next_seal_ms(), 2_100 + MIN_URGENT_BATCH_INTERVAL_MS, "the first counts");
+        assert_eq!(
+            batcher.next_seal_ms(),
+            2_100 + MIN_URGENT_BATCH_INTERVAL_MS,
+            "the first counts"
+        );
     }
 
     #[test]
@@ -250,7 +266,8 @@ mod tests {
         assert_eq!(batcher.next_seal_ms(), 5_000 + SEAL_RETRY_DELAY_MS);
         assert_eq!(batcher.pending_rows(), rows.clone().count());
         let retried = batcher.take(Some(2), 5_100);
-        let slots: Vec<i64> = retried.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
+        let slots: Vec<i64> =
+            retried.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
         assert_eq!(slots, rows.collect::<Vec<_>>());
         assert_eq!(retried.iter().flat_map(|draft| &draft.missed).collect::<Vec<_>>(), [&missed]);
     }
@@ -261,7 +278,8 @@ mod tests {
         batcher.handle_row(row(1), 10, true, 0);
         batcher.handle_row(row(2), 10, false, 0);
         let drafts = batcher.take(Some(1), 0);
-        let kinds: Vec<_> = drafts.iter().map(|draft| (draft.undated, draft.complete_through_ms)).collect();
+        let kinds: Vec<_> =
+            drafts.iter().map(|draft| (draft.undated, draft.complete_through_ms)).collect();
         assert_eq!(kinds, [(true, None), (false, Some(1))]);
     }
 

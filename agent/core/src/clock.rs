@@ -9,7 +9,9 @@
 //! The offset stays valid across process restarts until the host reboots, so it is persisted along
 //! with the kernel's boot ID.
 
-use crate::limits::{CLOCK_DRIFT_PPM, CLOCK_ROUNDING_US, MAX_CLOCK_SAMPLE_AGE_US, MAX_CLOCK_SAMPLES};
+use crate::limits::{
+    CLOCK_DRIFT_PPM, CLOCK_ROUNDING_US, MAX_CLOCK_SAMPLE_AGE_US, MAX_CLOCK_SAMPLES,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
@@ -38,7 +40,7 @@ pub struct SavedOffset {
     pub error_us: i64,
     /// Boot clock time of the measurement, in microseconds.
     #[serde(rename = "taken_us")]
-pub measured_at_us: i64,
+    pub measured_at_us: i64,
 }
 
 /// Maps the boot clock to control-plane time.

@@ -60,7 +60,9 @@ pub fn prefers_ipv4(v6: AddressPair, v4: AddressPair) -> bool {
         let source = pair.source;
         (
             source.is_some(),
-            source.is_some_and(|source| has_link_local_scope(source) == has_link_local_scope(pair.destination)),
+            source.is_some_and(|source| {
+                has_link_local_scope(source) == has_link_local_scope(pair.destination)
+            }),
             source.is_some_and(|source| precedence_and_label(source).1 == label),
             precedence,
         )

@@ -22,8 +22,8 @@
 
 pub mod batch;
 pub mod clock;
-pub mod family;
 pub mod evaluator;
+pub mod family;
 pub mod limits;
 pub mod missed;
 pub mod rate;

@@ -39,7 +39,11 @@ impl ReconnectBackoff {
 mod tests {
     use super::*;
 
-    fn attempt_after_session(backoff: &mut ReconnectBackoff, length_ms: i64, was_acknowledged: bool) -> u32 {
+    fn attempt_after_session(
+        backoff: &mut ReconnectBackoff,
+        length_ms: i64,
+        was_acknowledged: bool,
+    ) -> u32 {
         backoff.handle_established(0);
         if was_acknowledged {
             backoff.handle_acknowledged();
@@ -52,7 +56,9 @@ mod tests {
     fn backoff_grows_only_after_short_unacknowledged_sessions() {
         let mut backoff = ReconnectBackoff::default();
         let sessions = [(1, false), (1, false), (1, true), (1, false), (SESSION_STABLE_MS, false)];
-        let attempts = sessions.map(|(ms, was_acknowledged)| attempt_after_session(&mut backoff, ms, was_acknowledged));
+        let attempts = sessions.map(|(ms, was_acknowledged)| {
+            attempt_after_session(&mut backoff, ms, was_acknowledged)
+        });
         assert_eq!(attempts, [0, 1, 0, 1, 0]);
     }
 }

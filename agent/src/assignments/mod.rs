@@ -139,7 +139,10 @@ impl Assembler {
 
     /// Verifies a manifest and starts assembling its set. Returns `Ok(None)` if parts are still
     /// missing.
-    pub fn handle_manifest(&mut self, manifest: SetManifest) -> Result<Option<AssembledSet>, AssignmentSetError> {
+    pub fn handle_manifest(
+        &mut self,
+        manifest: SetManifest,
+    ) -> Result<Option<AssembledSet>, AssignmentSetError> {
         let envelope = manifest.envelope.as_ref().ok_or(AssignmentSetError::NoEnvelope)?;
         let set = self.verify(envelope)?;
         let parts = vec![None; set.part_hashes.len()];
@@ -148,7 +151,10 @@ impl Assembler {
     }
 
     /// Verifies an order for confirmation checks.
-    pub fn verify_confirmation(&self, envelope: &Envelope) -> Result<ConfirmationRound, OrderError> {
+    pub fn verify_confirmation(
+        &self,
+        envelope: &Envelope,
+    ) -> Result<ConfirmationRound, OrderError> {
         order::verify_confirmation(envelope, &self.keys, &self.agent_id)
     }
 
@@ -163,7 +169,10 @@ impl Assembler {
     }
 
     /// Adds a part to the pending set. Returns `Ok(None)` if other parts are still missing.
-    pub fn handle_part(&mut self, part: SetPart) -> Result<Option<AssembledSet>, AssignmentSetError> {
+    pub fn handle_part(
+        &mut self,
+        part: SetPart,
+    ) -> Result<Option<AssembledSet>, AssignmentSetError> {
         let SetPart { version, index, payload } = part;
         if payload.len() > MAX_SET_PART_BYTES {
             return Err(AssignmentSetError::PartTooLarge { index });
@@ -183,12 +192,16 @@ impl Assembler {
 
     fn verify(&self, envelope: &Envelope) -> Result<AssignmentSet, AssignmentSetError> {
         let payload = envelope::open_with_any(Purpose::AssignmentSet, envelope, &self.keys)?;
-        let set = AssignmentSet::decode(payload.clone()).map_err(|_| AssignmentSetError::Malformed)?;
+        let set =
+            AssignmentSet::decode(payload.clone()).map_err(|_| AssignmentSetError::Malformed)?;
         if set.agent_id != self.agent_id.as_bytes().as_slice() {
             return Err(AssignmentSetError::WrongAgent);
         }
         if set.version <= self.current_version {
-            return Err(AssignmentSetError::Rollback { offered: set.version, held: self.current_version });
+            return Err(AssignmentSetError::Rollback {
+                offered: set.version,
+                held: self.current_version,
+            });
         }
         if set.part_hashes.len() > MAX_SET_PARTS {
             return Err(AssignmentSetError::TooManyParts { parts: set.part_hashes.len() });
@@ -200,12 +213,15 @@ impl Assembler {
         if !self.pending.as_ref().is_some_and(|pending| pending.parts.iter().all(Option::is_some)) {
             return Ok(None);
         }
-        let Some(PartialSet { manifest, set, parts }) = self.pending.take() else { return Ok(None) };
+        let Some(PartialSet { manifest, set, parts }) = self.pending.take() else {
+            return Ok(None);
+        };
 
         let mut assignments = Vec::new();
         let mut signed_parts = Vec::new();
         for (index, payload) in parts.into_iter().flatten().enumerate() {
-            let part = AssignmentPart::decode(payload.clone()).map_err(|_| AssignmentSetError::Malformed)?;
+            let part = AssignmentPart::decode(payload.clone())
+                .map_err(|_| AssignmentSetError::Malformed)?;
             assignments.extend(part.assignments.into_iter().filter_map(parse_assignment));
             signed_parts.push(SetPart { version: set.version, index: index as u32, payload });
         }

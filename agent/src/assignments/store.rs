@@ -4,7 +4,7 @@
 //! `life.json` records the set's age at a given boot clock time. After a reboot, ageing resumes
 //! from the saved value, because the length of the downtime is unknown.
 
-use super::{Assembler, AssembledSet, VerifiedSet, AssignmentSetError};
+use super::{AssembledSet, Assembler, AssignmentSetError, VerifiedSet};
 use crate::{durable, limits};
 use bytes::{Buf, Bytes};
 use ed25519_dalek::VerifyingKey;
@@ -43,7 +43,8 @@ impl SetAge {
 
     /// Returns the set's age at the given time. Time is not counted across reboots.
     pub fn advanced_to(&self, boot_id: [u8; 16], boot_ms: i64) -> Self {
-        let elapsed = if self.boot_id == boot_id { boot_ms.saturating_sub(self.boot_ms) } else { 0 };
+        let elapsed =
+            if self.boot_id == boot_id { boot_ms.saturating_sub(self.boot_ms) } else { 0 };
         let elapsed = u64::try_from(elapsed).unwrap_or(0);
         let consumed_ms = self.consumed_ms.saturating_add(elapsed);
         Self { version: self.version, consumed_ms, boot_id, boot_ms }
@@ -119,7 +120,8 @@ pub fn load(
     boot_ms: i64,
 ) -> Result<Option<(VerifiedSet, SetAge)>, StoreError> {
     let path = set_path(state_dir);
-    let Some(bytes) = durable::read(&path, limits::MAX_SET_FILE_BYTES).map_err(file_error(&path))?
+    let Some(bytes) =
+        durable::read(&path, limits::MAX_SET_FILE_BYTES).map_err(file_error(&path))?
     else {
         return Ok(None);
     };

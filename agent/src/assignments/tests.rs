@@ -78,7 +78,9 @@ fn set_completes_when_last_part_arrives() {
 
 #[test]
 fn forged_misaddressed_and_stale_sets_are_rejected() {
-    let reject = |current_version, manifest| assembler(current_version).handle_manifest(manifest).expect_err("refused");
+    let reject = |current_version, manifest| {
+        assembler(current_version).handle_manifest(manifest).expect_err("refused")
+    };
     let forger = SigningKey::from_bytes(&[8; 32]);
     assert_eq!(
         reject(0, manifest(5, agent(), &forger)),
@@ -112,9 +114,15 @@ fn parts_must_match_manifest() {
     );
     assembler.handle_manifest(manifest(5, agent(), &signer())).expect("good");
     let swapped = SetPart { index: 1, ..part(5, 0) };
-    assert_eq!(assembler.handle_part(swapped).expect_err("hash"), AssignmentSetError::PartHashMismatch { index: 1 });
+    assert_eq!(
+        assembler.handle_part(swapped).expect_err("hash"),
+        AssignmentSetError::PartHashMismatch { index: 1 }
+    );
     let out_of_range = SetPart { index: 2, ..part(5, 0) };
-    assert!(matches!(assembler.handle_part(out_of_range), Err(AssignmentSetError::UnexpectedPart { .. })));
+    assert!(matches!(
+        assembler.handle_part(out_of_range),
+        Err(AssignmentSetError::UnexpectedPart { .. })
+    ));
 }
 
 #[test]

@@ -55,7 +55,10 @@ impl PortSpec {
         let port = |text: &str| text.trim().parse::<u16>().ok().filter(|port| *port > 0);
         let range = port(first).zip(port(last)).map(|(first, last)| first..=last);
         range.filter(|range| !range.is_empty()).ok_or_else(|| {
-            invalid_value("egress.ports", format!("entry {text:?} must be a port, or a range: 8000-8999"))
+            invalid_value(
+                "egress.ports",
+                format!("entry {text:?} must be a port, or a range: 8000-8999"),
+            )
         })
     }
 }
@@ -64,7 +67,8 @@ impl Egress {
     /// Builds the policy that determines which IP addresses checks may reach.
     pub fn policy(&self) -> Result<EgressPolicy, ConfigError> {
         let networks = self.allow.iter().map(|text| {
-            text.parse().map_err(|error| invalid_value("egress.allow", format!("entry {text:?} {error}")))
+            text.parse()
+                .map_err(|error| invalid_value("egress.allow", format!("entry {text:?} {error}")))
         });
         Ok(EgressPolicy { allow: networks.collect::<Result<_, _>>()? })
     }
@@ -79,7 +83,9 @@ impl Egress {
         Ok(HostRules {
             ports: self.ports.iter().map(PortSpec::range).collect::<Result<_, _>>()?,
             checks_per_minute: self.max_checks_per_minute,
-            proxy: proxy.transpose().map_err(|error| invalid_value("egress.proxy", error.to_string()))?,
+            proxy: proxy
+                .transpose()
+                .map_err(|error| invalid_value("egress.proxy", error.to_string()))?,
             no_proxy: self.no_proxy.clone(),
             forbids_traces: !self.trace,
         })

@@ -4,8 +4,8 @@ use super::{Finding, FindingStatus, fail, pass};
 use crate::config::Config;
 use crate::identity::ActiveEnrollment;
 use crate::key::AgentKey;
-use crate::link::request::{send_request, describe_rejection};
 use crate::link::connect::{ConnectError, Connector};
+use crate::link::request::{describe_rejection, send_request};
 use futures_util::future::join_all;
 use hyperverge_agent_core::routes::Route;
 use hyperverge_protocol::wire::{RefusalCode, StandingRequest, agent_frame};
@@ -14,16 +14,26 @@ const ENROLMENT_STATUS_LAYER: &str = "standing";
 
 /// Tests all routes. One working route is enough, so in that case other failures are downgraded to
 /// warnings.
-pub(super) async fn diagnose(config: &Config, key: AgentKey, enrolment: &ActiveEnrollment) -> Vec<Finding> {
+pub(super) async fn diagnose(
+    config: &Config,
+    key: AgentKey,
+    enrolment: &ActiveEnrollment,
+) -> Vec<Finding> {
     let routes = enrolment.addresses.routes(enrolment.agent_id, config.link.transport);
     let connector = Connector::new(config, key, enrolment);
-    let findings_by_route = join_all(routes.all().iter().map(|route| try_route(&connector, route))).await;
-    let any_route_works = findings_by_route.iter().any(|route_findings| route_findings.iter().all(|finding| finding.status != FindingStatus::Fail));
-    let any_route_connects = findings_by_route.iter().flatten().any(|finding| finding.layer == ENROLMENT_STATUS_LAYER);
+    let findings_by_route =
+        join_all(routes.all().iter().map(|route| try_route(&connector, route))).await;
+    let any_route_works = findings_by_route.iter().any(|route_findings| {
+        route_findings.iter().all(|finding| finding.status != FindingStatus::Fail)
+    });
+    let any_route_connects =
+        findings_by_route.iter().flatten().any(|finding| finding.layer == ENROLMENT_STATUS_LAYER);
 
     let mut findings: Vec<Finding> = Vec::new();
     for mut finding in findings_by_route.into_iter().flatten() {
-        if finding.status == FindingStatus::Fail && (any_route_works || (any_route_connects && finding.layer != ENROLMENT_STATUS_LAYER)) {
+        if finding.status == FindingStatus::Fail
+            && (any_route_works || (any_route_connects && finding.layer != ENROLMENT_STATUS_LAYER))
+        {
             finding.status = FindingStatus::Warn;
         }
         if !findings.contains(&finding) {
@@ -41,17 +51,26 @@ async fn try_route(connector: &Connector, route: &Route) -> Vec<Finding> {
 
     let address = route.address();
     let layer = if route.is_websocket() { "websocket" } else { "udp" };
-    let enrolment_finding = match send_request(link, agent_frame::Body::Standing(StandingRequest::default())).await {
-        Ok(Ok(enrolled)) => {
-            pass(ENROLMENT_STATUS_LAYER, format!("the control plane accepts it in region {}", enrolled.region))
-        }
-        Ok(Err(rejection)) if rejection.code() == RefusalCode::Malformed => {
-            let message = "this control plane is too old to say whether it accepts the agent";
-            Finding { layer: ENROLMENT_STATUS_LAYER, status: FindingStatus::Warn, message: message.to_owned() }
-        }
-        Ok(Err(rejection)) => fail(ENROLMENT_STATUS_LAYER, describe_rejection(rejection.code(), &rejection.message)),
-        Err(error) => fail(ENROLMENT_STATUS_LAYER, format!("{address}: {error}")),
-    };
+    let enrolment_finding =
+        match send_request(link, agent_frame::Body::Standing(StandingRequest::default())).await {
+            Ok(Ok(enrolled)) => pass(
+                ENROLMENT_STATUS_LAYER,
+                format!("the control plane accepts it in region {}", enrolled.region),
+            ),
+            Ok(Err(rejection)) if rejection.code() == RefusalCode::Malformed => {
+                let message = "this control plane is too old to say whether it accepts the agent";
+                Finding {
+                    layer: ENROLMENT_STATUS_LAYER,
+                    status: FindingStatus::Warn,
+                    message: message.to_owned(),
+                }
+            }
+            Ok(Err(rejection)) => fail(
+                ENROLMENT_STATUS_LAYER,
+                describe_rejection(rejection.code(), &rejection.message),
+            ),
+            Err(error) => fail(ENROLMENT_STATUS_LAYER, format!("{address}: {error}")),
+        };
     vec![pass(layer, format!("{address} answers with a pinned key")), enrolment_finding]
 }
 

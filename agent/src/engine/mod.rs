@@ -14,12 +14,12 @@
 mod set;
 #[cfg(test)]
 mod tests;
+pub(crate) mod tick;
 mod trace;
 mod trial;
-pub(crate) mod tick;
 
 use crate::assignments::store::{self, SetAge};
-use crate::assignments::{VerifiedSet, Trial};
+use crate::assignments::{Trial, VerifiedSet};
 use crate::metrics::{CONFIRMATION_ACCEPTED, DROPPED_BUFFER_FULL, Metrics};
 use crate::runner::{Check, CompletedCheck, Prober, Runner};
 use crate::spool::{SealReport, SealRequest, Spool};
@@ -29,15 +29,17 @@ use hyperverge_agent_core::batch::Batcher;
 use hyperverge_agent_core::clock::{ControlClock, SavedOffset};
 use hyperverge_agent_core::limits::CLOCK_JUMP_THRESHOLD_MS;
 use hyperverge_agent_core::missed::{MissedRange, MissedReason};
-use hyperverge_agent_core::schedule::{ConfirmationRound, ConfirmationError, ConcurrencyLimits, Effect, Now, ResumeState, Schedule};
+use hyperverge_agent_core::schedule::{
+    ConcurrencyLimits, ConfirmationError, ConfirmationRound, Effect, Now, ResumeState, Schedule,
+};
 use hyperverge_protocol::wire::{TraceOrder, agent_frame};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
+use tick::Tick;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tracing::{error, info, warn};
-use tick::Tick;
 
 /// Messages to the engine.
 #[derive(Debug)]
@@ -119,10 +121,14 @@ impl<P: Prober> Engine<P> {
         let saved = load_offset(&context.state_dir);
         let boot_ms = clock::boot_ms();
         let control_clock = ControlClock::resume(saved.as_ref(), &context.boot_id);
-        control_clock.offset_us().into_iter().for_each(|offset_us| prober.set_clock_offset(offset_us));
+        control_clock
+            .offset_us()
+            .into_iter()
+            .for_each(|offset_us| prober.set_clock_offset(offset_us));
         // The resume state is in control plane time, so it can't be used until the clock is
         // synchronised.
-        let resume = if control_clock.is_synced() { context.resume.clone() } else { ResumeState::default() };
+        let resume =
+            if control_clock.is_synced() { context.resume.clone() } else { ResumeState::default() };
         Self {
             runner: Runner::new(prober.clone(), results_tx, context.metrics.clone()),
             prober,
@@ -173,7 +179,9 @@ impl<P: Prober> Engine<P> {
             };
 
             match wakeup {
-                Wakeup::Results => rows.drain(..).for_each(|finished| self.handle_finished(finished)),
+                Wakeup::Results => {
+                    rows.drain(..).for_each(|finished| self.handle_finished(finished))
+                }
                 Wakeup::SetPrepared(ready) => self.handle_set_prepared(ready),
                 Wakeup::Sealed(Some(report)) => self.handle_sealed(report),
                 Wakeup::Sealed(None) => {
@@ -197,7 +205,8 @@ impl<P: Prober> Engine<P> {
         if let Some(elapsed) = elapsed
             && self.schedule.is_throttled()
         {
-            self.schedule.record_tick_duration(i64::try_from(elapsed.as_micros()).unwrap_or(i64::MAX));
+            self.schedule
+                .record_tick_duration(i64::try_from(elapsed.as_micros()).unwrap_or(i64::MAX));
         }
         self.schedule.handle_timeout(now);
     }
@@ -238,7 +247,9 @@ impl<P: Prober> Engine<P> {
         let spawned_at = clock::monotonic();
         while let Some(effect) = self.schedule.poll_effect() {
             match effect {
-                Effect::Start(due) => self.runner.start(due, offset_us, self.tick.track_spawn(spawned_at)),
+                Effect::Start(due) => {
+                    self.runner.start(due, offset_us, self.tick.track_spawn(spawned_at))
+                }
                 Effect::Missed(missed) => self.handle_missed(missed, now.boot_ms),
             }
         }
@@ -250,7 +261,11 @@ impl<P: Prober> Engine<P> {
 
     fn handle_missed(&mut self, missed: MissedRange, boot_ms: i64) {
         let reason = missed.reason.as_str();
-        self.context.metrics.missed_slots_total.with_label_values(&[reason]).inc_by(missed.slot_count());
+        self.context
+            .metrics
+            .missed_slots_total
+            .with_label_values(&[reason])
+            .inc_by(missed.slot_count());
         // Before clock synchronisation, slot numbers are relative to boot and meaningless to the
         // control plane.
         if self.clock.is_synced() {
@@ -296,7 +311,8 @@ impl<P: Prober> Engine<P> {
         }
 
         let set_version = self.active_set.as_ref().map_or(0, |(set, _)| set.version);
-        let request = SealRequest { drafts, set_version, now_ms: is_synced.then_some(now.control_ms) };
+        let request =
+            SealRequest { drafts, set_version, now_ms: is_synced.then_some(now.control_ms) };
         match self.context.spool.seal(request) {
             Ok(reply) => self.pending_seal = Some(reply),
             // The spool thread is busy, so retry later.
@@ -328,7 +344,8 @@ impl<P: Prober> Engine<P> {
             }
             Input::Stop(done) => {
                 self.schedule.stop();
-                let grace_ms = i64::try_from(limits::SHUTDOWN_GRACE_PERIOD.as_millis()).unwrap_or(i64::MAX);
+                let grace_ms =
+                    i64::try_from(limits::SHUTDOWN_GRACE_PERIOD.as_millis()).unwrap_or(i64::MAX);
                 self.shutdown = Some((done, clock::boot_ms().saturating_add(grace_ms)));
             }
         }
@@ -360,7 +377,8 @@ impl<P: Prober> Engine<P> {
     }
 
     fn can_defer_confirmation(&self) -> bool {
-        self.preparing.is_some() && self.deferred_confirmations.len() < limits::MAX_DEFERRED_CONFIRMATIONS
+        self.preparing.is_some()
+            && self.deferred_confirmations.len() < limits::MAX_DEFERRED_CONFIRMATIONS
     }
 
     fn handle_clock_sample(&mut self, sent_us: i64, received_us: i64, control_ms: i64) {
@@ -376,8 +394,14 @@ impl<P: Prober> Engine<P> {
                 self.apply_set();
                 self.persist();
             }
-            Some(old_offset) if old_offset.abs_diff(new_offset) > CLOCK_JUMP_THRESHOLD_MS.unsigned_abs() * 1_000 => {
-                warn!(step_ms = (new_offset - old_offset) / 1_000, "control-plane time has stepped");
+            Some(old_offset)
+                if old_offset.abs_diff(new_offset)
+                    > CLOCK_JUMP_THRESHOLD_MS.unsigned_abs() * 1_000 =>
+            {
+                warn!(
+                    step_ms = (new_offset - old_offset) / 1_000,
+                    "control-plane time has stepped"
+                );
                 self.persist();
             }
             Some(_) => {}
@@ -428,7 +452,10 @@ impl<P: Prober> Engine<P> {
         let boot_us = clock::boot_us();
         self.last_persisted_ms = boot_us / 1_000;
         let saved = self.clock.to_saved(self.context.boot_id, boot_us);
-        let age = self.active_set.as_ref().map(|(_, age)| age.advanced_to(self.context.boot_id, boot_us / 1_000));
+        let age = self
+            .active_set
+            .as_ref()
+            .map(|(_, age)| age.advanced_to(self.context.boot_id, boot_us / 1_000));
         let state_dir = self.context.state_dir.clone();
 
         tokio::task::spawn_blocking(move || {
@@ -447,7 +474,9 @@ impl<P: Prober> Engine<P> {
 }
 
 /// Waits for the spool thread's reply. Never resolves if no request is pending.
-async fn wait_for_seal(pending_seal: &mut Option<oneshot::Receiver<SealReport>>) -> Option<SealReport> {
+async fn wait_for_seal(
+    pending_seal: &mut Option<oneshot::Receiver<SealReport>>,
+) -> Option<SealReport> {
     match pending_seal {
         Some(reply) => reply.await.ok(),
         None => std::future::pending().await,

@@ -71,7 +71,12 @@ pub(super) struct PrepareTask<P: Prober> {
 
 impl<P: Prober> PrepareTask<P> {
     /// Starts preparing the monitors in `set` that aren't already in `checks`.
-    fn spawn(prober: Arc<P>, checks: Arc<PreparedChecks<P>>, set: Arc<VerifiedSet>, age: SetAge) -> Self {
+    fn spawn(
+        prober: Arc<P>,
+        checks: Arc<PreparedChecks<P>>,
+        set: Arc<VerifiedSet>,
+        age: SetAge,
+    ) -> Self {
         let cancel = CancellationToken::new();
         let task_cancel = cancel.clone();
         let task = spawn_blocking(move || {
@@ -134,9 +139,9 @@ pub(super) fn prepare<P: Prober>(
                 name: spec.name.clone(),
                 region: region.clone(),
                 timeout: spec.max_check_duration(),
-                trace_seed: assignment
-                    .traceparent
-                    .then(|| TraceSeed::new(assignment.monitor, assignment.revision, region.as_bytes())),
+                trace_seed: assignment.traceparent.then(|| {
+                    TraceSeed::new(assignment.monitor, assignment.revision, region.as_bytes())
+                }),
                 prepared: prober.prepare(&spec),
             };
             (Arc::new(check), spec.connection_host().into())
@@ -200,7 +205,8 @@ impl<P: Prober> Engine<P> {
     pub(super) fn apply_set(&mut self) {
         let Some((set, age)) = &self.active_set else { return };
         let is_synced = self.clock.is_synced();
-        let find_check = |timing: &SlotTiming| self.checks.get(&(timing.monitor, timing.revision)).cloned();
+        let find_check =
+            |timing: &SlotTiming| self.checks.get(&(timing.monitor, timing.revision)).cloned();
         let assignments: Vec<_> = set
             .timings
             .iter()
@@ -212,8 +218,9 @@ impl<P: Prober> Engine<P> {
 
         let version = set.version;
         let now = self.now();
-        let expires_boot_ms =
-            age.advanced_to(self.context.boot_id, clock::boot_ms()).expires_boot_ms(set.lifetime_ms);
+        let expires_boot_ms = age
+            .advanced_to(self.context.boot_id, clock::boot_ms())
+            .expires_boot_ms(set.lifetime_ms);
         info!(version, assignments = assignments.len(), "assignment set in force");
         // Before clock synchronisation, end removed assignments immediately, because no successor
         // continues their boot-relative slots.
@@ -234,7 +241,12 @@ impl<P: Prober> Engine<P> {
 ///
 /// If the clock is not synchronised, slots are counted from boot with the same phase, and this
 /// agent runs all of them.
-fn to_schedule_assignment<C>(timing: &SlotTiming, check: C, target: Arc<str>, is_synced: bool) -> AssignedMonitor<C> {
+fn to_schedule_assignment<C>(
+    timing: &SlotTiming,
+    check: C,
+    target: Arc<str>,
+    is_synced: bool,
+) -> AssignedMonitor<C> {
     let phase = timing.anchor_ms.rem_euclid(timing.interval_ms);
     let (anchor_ms, first_slot) = if is_synced {
         (timing.anchor_ms, timing.first_slot)

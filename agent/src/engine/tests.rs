@@ -38,9 +38,12 @@ impl Prober for BlockingProber {
         }
         let checks = self.check_count.lock().expect("a number");
         let target_count = *checks + CHECKS_DURING_PREPARE;
-        let (checks, _) =
-            self.checked.wait_timeout_while(checks, TEST_TIMEOUT, |n| *n < target_count).expect("a number");
-        *self.checks_while_blocked.lock().expect("notes") = Some(CHECKS_DURING_PREPARE + *checks - target_count);
+        let (checks, _) = self
+            .checked
+            .wait_timeout_while(checks, TEST_TIMEOUT, |n| *n < target_count)
+            .expect("a number");
+        *self.checks_while_blocked.lock().expect("notes") =
+            Some(CHECKS_DURING_PREPARE + *checks - target_count);
     }
 
     async fn run(&self, (): &(), check: CheckId<'_>) -> Observation {
@@ -66,8 +69,10 @@ fn test_assignment(monitor: u128, name: &str, interval_ms: i64) -> VerifiedAssig
 }
 
 fn test_set(version: u64, new_count: u128) -> Arc<VerifiedSet> {
-    let new_assignments = (1..=new_count).map(|id| test_assignment(id, &format!("new-{id}"), 3_600_000));
-    let assignments = std::iter::once(test_assignment(0, "old", 20)).chain(new_assignments).collect();
+    let new_assignments =
+        (1..=new_count).map(|id| test_assignment(id, &format!("new-{id}"), 3_600_000));
+    let assignments =
+        std::iter::once(test_assignment(0, "old", 20)).chain(new_assignments).collect();
     Arc::new(VerifiedSet {
         version,
         issued_ms: 1,
@@ -83,7 +88,9 @@ async fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(TEST_TIMEOUT, poll).await.unwrap_or_else(|_| panic!("never: {description}"));
+    tokio::time::timeout(TEST_TIMEOUT, poll)
+        .await
+        .unwrap_or_else(|_| panic!("never: {description}"));
 }
 
 #[tokio::test]
@@ -112,7 +119,10 @@ async fn checks_keep_running_while_large_set_is_prepared() {
     let engine = tokio::spawn(Engine::new(context, prober.clone()).run(received));
     let send = async |version, new_count| {
         let age = SetAge::new(version, boot_id, clock::boot_ms());
-        inputs.send(Input::AssignmentSet(test_set(version, new_count), age)).await.expect("the engine");
+        inputs
+            .send(Input::AssignmentSet(test_set(version, new_count), age))
+            .await
+            .expect("the engine");
     };
 
     send(1, 0).await;
@@ -128,8 +138,12 @@ async fn checks_keep_running_while_large_set_is_prepared() {
     engine.await.expect("no panic");
     spool.shut_down().await;
 
-    let checks_while_blocked = prober.checks_while_blocked.lock().expect("notes").expect("prepared");
-    assert!(checks_while_blocked >= CHECKS_DURING_PREPARE, "{checks_while_blocked} checks were made meanwhile");
+    let checks_while_blocked =
+        prober.checks_while_blocked.lock().expect("notes").expect("prepared");
+    assert!(
+        checks_while_blocked >= CHECKS_DURING_PREPARE,
+        "{checks_while_blocked} checks were made meanwhile"
+    );
     let prepared = prober.prepare_counts.lock().expect("notes");
     assert_eq!(prepared.len() as u128, NEW_MONITOR_COUNT + 1);
     assert!(prepared.values().all(|count| *count == 1), "what stays is kept: {prepared:?}");

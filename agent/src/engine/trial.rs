@@ -1,7 +1,7 @@
 //! Test runs: one-off checks of unsaved monitors, which bypass the schedule and the spool.
 
 use super::{Engine, set};
-use crate::assignments::{VerifiedAssignment, Trial};
+use crate::assignments::{Trial, VerifiedAssignment};
 use crate::clock::ClockReading;
 use crate::rows::{self, Timing};
 use crate::runner::{self, Prober};
@@ -44,7 +44,8 @@ impl<P: Prober> Engine<P> {
             let _permit = permit;
             let task_prober = prober.clone();
             let region: Arc<str> = region.into();
-            let prepared = spawn_blocking(move || set::prepare(&*task_prober, &assignment, &region)).await;
+            let prepared =
+                spawn_blocking(move || set::prepare(&*task_prober, &assignment, &region)).await;
             let Ok((check, _)) = prepared else { return };
 
             let to_control_us = |reading: ClockReading| reading.boot_us.saturating_add(offset_us);
@@ -54,11 +55,19 @@ impl<P: Prober> Engine<P> {
 
             let due_us = started_us;
             let confirmation = None;
-            let timing =
-                Timing { monitor: id, revision: 0, slot: 0, due_us, confirmation, started_us, ended_us };
+            let timing = Timing {
+                monitor: id,
+                revision: 0,
+                slot: 0,
+                due_us,
+                confirmation,
+                started_us,
+                ended_us,
+            };
             let trial_id = Bytes::copy_from_slice(id.as_bytes());
             let preview = observation.preview.take().map(|preview| *preview);
-            let row = rows::build_row(timing, observation, check.trace_seed()).encode_to_vec().into();
+            let row =
+                rows::build_row(timing, observation, check.trace_seed()).encode_to_vec().into();
             let response = TrialAnswer { trial_id, row, preview };
             // Sending only fails if the agent is shutting down.
             let _result = reply_tx.send(Body::Trial(response)).await;

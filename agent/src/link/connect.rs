@@ -93,7 +93,8 @@ impl LinkTransport {
     pub async fn close(self) {
         if let Self::Quic { connection, endpoint } = self {
             connection.close(quinn::VarInt::from_u32(0), b"");
-            let _result = tokio::time::timeout(crate::limits::FLUSH_TIMEOUT, endpoint.wait_idle()).await;
+            let _result =
+                tokio::time::timeout(crate::limits::FLUSH_TIMEOUT, endpoint.wait_idle()).await;
         }
     }
 }
@@ -125,7 +126,11 @@ impl Connector {
     }
 
     /// Connects using a single route.
-    pub async fn open(&self, route: Route, excluded_peer: Option<SocketAddr>) -> Result<Link, ConnectError> {
+    pub async fn open(
+        &self,
+        route: Route,
+        excluded_peer: Option<SocketAddr>,
+    ) -> Result<Link, ConnectError> {
         let (stream, transport) = match &route {
             Route::Quic(address) => quic::connect(self, address, excluded_peer).await?,
             Route::WebSocket(url) => websocket::connect(self, url).await?,

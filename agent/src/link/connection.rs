@@ -1,11 +1,11 @@
 //! A connection's I/O tasks: one reads and timestamps frames, and the other writes frames from a
 //! short queue.
 
-use super::connect::{LinkTransport, Link};
+use super::connect::{Link, LinkTransport};
 use super::frames::{self, LinkIoError};
 use crate::{clock, limits};
 use bytes::Bytes;
-use hyperverge_agent_core::routes::{StallDetector, Route, Stall};
+use hyperverge_agent_core::routes::{Route, Stall, StallDetector};
 use hyperverge_protocol::wire::{ControlFrame, agent_frame};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
@@ -47,7 +47,14 @@ impl Connection {
             let _result = send.shutdown().await;
         });
         let _tasks = [reader, writer].map(AbortOnDropHandle::new);
-        Self { route, transport, incoming, outgoing, stall_detector: StallDetector::default(), _tasks }
+        Self {
+            route,
+            transport,
+            incoming,
+            outgoing,
+            stall_detector: StallDetector::default(),
+            _tasks,
+        }
     }
 
     /// Queues a message.
@@ -65,7 +72,8 @@ impl Connection {
     fn enqueue(&mut self, frame: Bytes, is_batch: bool) -> Result<(), LinkIoError> {
         self.stall_detector.handle_packets(self.transport.packets_received());
         self.stall_detector.handle_sent(is_batch, clock::boot_ms());
-        let queue_full = |_| LinkIoError::ConnectionLost("the connection accepts no more data".to_owned());
+        let queue_full =
+            |_| LinkIoError::ConnectionLost("the connection accepts no more data".to_owned());
         self.outgoing.try_send(frame).map_err(queue_full)
     }
 

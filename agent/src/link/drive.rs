@@ -4,10 +4,10 @@
 //! while a batch is being sent.
 
 use super::connect::Link;
+use super::connection::{Connection, ReceivedFrame};
 use super::frames::LinkIoError;
 use super::search::{self, RouteSearch};
 use super::task::LinkTask;
-use super::connection::{ReceivedFrame, Connection};
 use crate::engine::Input;
 use crate::probe::capabilities;
 use crate::spool::BatchAcknowledgement;
@@ -84,14 +84,19 @@ impl LinkTask {
             let blocked = self.drain_effects(conn).await?;
             let unacked = self.update_unacked_count();
             if let Some(deadline_ms) = shutdown_deadline_ms {
-                if unacked == 0 || clock::boot_ms() >= deadline_ms || !self.session.is_established() {
+                if unacked == 0 || clock::boot_ms() >= deadline_ms || !self.session.is_established()
+                {
                     let goodbye = Goodbye { reason: "stopped".to_owned() };
                     let _result = conn.send(agent_frame::Body::Goodbye(goodbye));
                     return Err(CloseReason::Stopped);
                 }
             } else {
                 let stall = conn.stall();
-                self.update_route_search(&mut search, (&conn.route, conn.transport.peer_addr()), stall);
+                self.update_route_search(
+                    &mut search,
+                    (&conn.route, conn.transport.peer_addr()),
+                    stall,
+                );
             }
 
             match self.next_wakeup(conn, &mut search, stop, shutdown_deadline_ms, blocked).await {
@@ -103,13 +108,16 @@ impl LinkTask {
                 Wakeup::BatchSealed => self.queue_new_batches(),
                 Wakeup::EngineReply(reply) => conn.send(reply)?,
                 Wakeup::RouteFound(link, stall) => return Err(CloseReason::Migrated(link, stall)),
-                Wakeup::HandoverRequested(reply_tx) if self.supports_handover && self.session.is_established() => {
+                Wakeup::HandoverRequested(reply_tx)
+                    if self.supports_handover && self.session.is_established() =>
+                {
                     self.handover_reply = Some(reply_tx);
                     conn.send(agent_frame::Body::Leaving(Leaving {}))?;
                 }
                 Wakeup::Stop => {
                     self.queue_new_batches();
-                    let grace_ms = i64::try_from(limits::SHUTDOWN_ACK_TIMEOUT.as_millis()).unwrap_or(i64::MAX);
+                    let grace_ms =
+                        i64::try_from(limits::SHUTDOWN_ACK_TIMEOUT.as_millis()).unwrap_or(i64::MAX);
                     shutdown_deadline_ms = Some(clock::boot_ms().saturating_add(grace_ms));
                     search = None;
                 }
@@ -180,7 +188,11 @@ impl LinkTask {
         }
     }
 
-    async fn apply_effect(&mut self, effect: Effect, conn: &mut Connection) -> Result<(), CloseReason> {
+    async fn apply_effect(
+        &mut self,
+        effect: Effect,
+        conn: &mut Connection,
+    ) -> Result<(), CloseReason> {
         match effect {
             Effect::SendHello { boot_ms } => Ok(conn.send(self.hello(boot_ms))?),
             Effect::SendHeartbeat { boot_ms } => Ok(conn.send(self.heartbeat(boot_ms))?),
@@ -205,7 +217,8 @@ impl LinkTask {
             }
             Effect::Acknowledged { lane, number, stored, duplicates, rejected } => {
                 let ack = BatchAcknowledgement { lane, number, stored, duplicates, rejected };
-                conn.stall_detector.handle_acknowledged(self.update_unacked_count() > 0, clock::boot_ms());
+                conn.stall_detector
+                    .handle_acknowledged(self.update_unacked_count() > 0, clock::boot_ms());
                 self.backoff.handle_acknowledged();
                 self.status.link().last_ack_ms = Some(clock::boot_ms());
                 self.spool.acknowledge(ack).await;
@@ -235,7 +248,9 @@ impl LinkTask {
         for (lane, number) in outcome.skipped_to {
             match lane {
                 Lane::Live => self.next_to_queue.live = self.next_to_queue.live.max(number),
-                Lane::Backlog => self.next_to_queue.backlog = self.next_to_queue.backlog.max(number),
+                Lane::Backlog => {
+                    self.next_to_queue.backlog = self.next_to_queue.backlog.max(number)
+                }
             }
         }
         for (lane, number) in outcome.replacements {

@@ -1,8 +1,8 @@
 //! Handles rotation of the control plane's keys and the agent's own key.
 
+use super::connection::Connection;
 use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::connection::Connection;
 use crate::identity::{self, ActiveEnrollment};
 use bytes::Bytes;
 use hyperverge_protocol::envelope::{self, Purpose};

@@ -14,15 +14,15 @@
 //! | `keys` | Handles key rotation |
 //! | [`task`] | Runs the reconnect loop |
 
-pub mod request;
 pub mod connect;
+mod connection;
 pub mod drive;
 pub mod frames;
 mod keys;
 mod quic;
 mod receive;
+pub mod request;
 mod search;
 pub mod task;
 pub mod tls;
 mod websocket;
-mod connection;

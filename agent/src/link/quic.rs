@@ -1,6 +1,6 @@
 //! The QUIC transport for the control plane link.
 
-use super::connect::{LinkTransport, ConnectError, Connector, race};
+use super::connect::{ConnectError, Connector, LinkTransport, race};
 use super::tls::{self, PinMismatchFlag, SERVER_NAME, TlsSetupError};
 use crate::limits;
 use hyperverge_agent_core::routes::rank;
@@ -21,7 +21,8 @@ pub(super) async fn connect(
     peers.retain(|peer| Some(*peer) != excluded_peer);
     let key = connector.key.verifying_key();
     peers.sort_by_cached_key(|peer| rank(key.as_bytes(), &peer.to_string()));
-    let attempt = |(index, peer)| (limits::CONNECTION_ATTEMPT_DELAY * index, handshake(connector, peer));
+    let attempt =
+        |(index, peer)| (limits::CONNECTION_ATTEMPT_DELAY * index, handshake(connector, peer));
     race((0u32..).zip(peers).map(attempt).collect()).await
 }
 
@@ -54,7 +55,8 @@ async fn handshake(
         SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
     let endpoint = Endpoint::client(SocketAddr::new(local, 0)).map_err(ConnectError::Socket)?;
-    let handshake_error = |reason: String| ConnectError::Handshake { peer: peer.to_string(), rule: reason };
+    let handshake_error =
+        |reason: String| ConnectError::Handshake { peer: peer.to_string(), rule: reason };
     let connecting = endpoint
         .connect_with(config, peer, SERVER_NAME)
         .map_err(|error| handshake_error(error.to_string()))?;

@@ -1,8 +1,8 @@
 //! Handles the frames that the control plane sends in a session.
 
+use super::connection::Connection;
 use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::connection::Connection;
 use crate::assignments::store::{self, SetAge};
 use crate::assignments::{AssembledSet, AssignmentSetError};
 use crate::clock;
@@ -25,7 +25,8 @@ impl LinkTask {
         let boot_ms = clock::boot_ms();
         match frame.body {
             Some(control_frame::Body::Welcome(welcome)) => {
-                let supports = |capability| welcome.capabilities.iter().any(|offered| offered == capability);
+                let supports =
+                    |capability| welcome.capabilities.iter().any(|offered| offered == capability);
                 self.supports_handover = supports(LEAVING_CAPABILITY);
                 self.supports_key_reports = supports(KEYS_CAPABILITY);
                 self.session.handle_welcome(&welcome);
@@ -35,7 +36,8 @@ impl LinkTask {
                 self.handle_addresses(&envelope, conn).await?;
             }
             Some(control_frame::Body::Leaving(reply)) => {
-                let _result = self.handover_reply.take().map(|reply_tx| reply_tx.send(reply.has_successor));
+                let _result =
+                    self.handover_reply.take().map(|reply_tx| reply_tx.send(reply.has_successor));
             }
             Some(control_frame::Body::Heartbeat(reply)) => {
                 self.session.handle_heartbeat_reply(&reply);
@@ -53,16 +55,22 @@ impl LinkTask {
                 let result = self.assembler.handle_part(part);
                 self.handle_set(result, conn).await?;
             }
-            Some(control_frame::Body::Burst(envelope)) => self.handle_confirmation(&envelope).await?,
+            Some(control_frame::Body::Burst(envelope)) => {
+                self.handle_confirmation(&envelope).await?
+            }
             Some(control_frame::Body::Trial(envelope)) => {
                 match self.assembler.verify_trial(&envelope) {
-                    Ok(trial) => self.send_to_engine(Input::Trial(trial, self.replies.0.clone())).await?,
+                    Ok(trial) => {
+                        self.send_to_engine(Input::Trial(trial, self.replies.0.clone())).await?
+                    }
                     Err(error) => warn!(%error, "refused an order for a trial check"),
                 }
             }
             Some(control_frame::Body::Trace(envelope)) => {
                 match self.assembler.verify_trace(&envelope) {
-                    Ok(order) => self.send_to_engine(Input::Trace(order, self.replies.0.clone())).await?,
+                    Ok(order) => {
+                        self.send_to_engine(Input::Trace(order, self.replies.0.clone())).await?
+                    }
                     Err(error) => warn!(%error, "refused an order for a trace"),
                 }
             }
@@ -76,7 +84,10 @@ impl LinkTask {
         match self.assembler.verify_confirmation(envelope) {
             Ok(round) => self.send_to_engine(Input::Confirmation(round)).await,
             Err(error) => {
-                self.metrics.confirmation_orders_total.with_label_values(&[CONFIRMATION_FORGED]).inc();
+                self.metrics
+                    .confirmation_orders_total
+                    .with_label_values(&[CONFIRMATION_FORGED])
+                    .inc();
                 warn!(%error, "refused an order for confirmation checks");
                 Ok(())
             }
@@ -98,7 +109,11 @@ impl LinkTask {
             }
         };
         if let Some(assignment_keys) = assembled.keys.clone() {
-            self.update_trusted_keys(ActiveEnrollment { assignment_keys, ..self.enrolment.clone() }, conn).await?;
+            self.update_trusted_keys(
+                ActiveEnrollment { assignment_keys, ..self.enrolment.clone() },
+                conn,
+            )
+            .await?;
         }
 
         let version = assembled.set.version;

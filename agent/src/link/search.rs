@@ -2,9 +2,9 @@
 //! plane.
 
 use super::connect::{ConnectError, Link};
+use super::connection::Connection;
 use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::connection::Connection;
 use crate::addresses::KnownAddresses;
 use crate::clock;
 use crate::identity::ActiveEnrollment;
@@ -29,7 +29,9 @@ pub(super) struct RouteSearch {
 
 /// Waits for the search to connect, returning `None` if it fails. Never resolves if no search is
 /// running.
-pub(super) async fn wait_for_route(search: &mut Option<RouteSearch>) -> Option<(Link, Option<Stall>)> {
+pub(super) async fn wait_for_route(
+    search: &mut Option<RouteSearch>,
+) -> Option<(Link, Option<Stall>)> {
     let Some(running) = search else { return std::future::pending().await };
     let result = (&mut running.task).await;
     let stall = running.stall;
@@ -71,10 +73,12 @@ impl LinkTask {
     ) -> Result<(), CloseReason> {
         let payload = envelope::open_with_any(Purpose::Addresses, envelope, &self.enrolment.pins);
         let announcement = payload.ok().and_then(|payload| Addresses::decode(payload.clone()).ok());
-        let Some(Addresses { addresses, url, link_keys, .. }) = announcement.filter(|announcement| {
-            announcement.agent_id == self.enrolment.agent_id.as_bytes().as_slice()
-                && check_addresses(&announcement.addresses, announcement.url.as_deref()).is_ok()
-        }) else {
+        let Some(Addresses { addresses, url, link_keys, .. }) =
+            announcement.filter(|announcement| {
+                announcement.agent_id == self.enrolment.agent_id.as_bytes().as_slice()
+                    && check_addresses(&announcement.addresses, announcement.url.as_deref()).is_ok()
+            })
+        else {
             warn!("refused a statement about the control plane's addresses");
             return Ok(());
         };

@@ -1,13 +1,13 @@
 //! Maintains a session with the control plane, reconnecting with backoff whenever it ends.
 
-use super::request::describe_rejection;
 use super::connect::{ConnectError, Connector, Link};
 use super::drive::CloseReason;
+use super::request::describe_rejection;
 use crate::assignments::{Assembler, store};
 use crate::engine::Input;
 use crate::identity::ActiveEnrollment;
 use crate::metrics::Metrics;
-use crate::spool::{SpoolContents, SequenceNumbers, Spool};
+use crate::spool::{SequenceNumbers, Spool, SpoolContents};
 use crate::status::Status;
 use crate::{clock, limits};
 use hyperverge_agent_core::reconnects::ReconnectBackoff;
@@ -24,7 +24,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-const BACKOFF: Backoff = Backoff { first: limits::INITIAL_RECONNECT_DELAY, cap: limits::MAX_RECONNECT_DELAY };
+const BACKOFF: Backoff =
+    Backoff { first: limits::INITIAL_RECONNECT_DELAY, cap: limits::MAX_RECONNECT_DELAY };
 
 /// The link task's configuration and shared dependencies.
 #[derive(Debug)]
@@ -80,8 +81,11 @@ pub struct LinkTask {
 impl LinkTask {
     /// Creates a link task, queueing the unacknowledged batches recovered from the spool.
     pub fn new(context: LinkContext, recovered: SpoolContents) -> Self {
-        let mut assembler =
-            Assembler::new(context.enrolment.assignment_keys.clone(), context.enrolment.agent_id, 0);
+        let mut assembler = Assembler::new(
+            context.enrolment.assignment_keys.clone(),
+            context.enrolment.agent_id,
+            0,
+        );
         assembler.advance_version(context.set_version);
         let ActiveEnrollment { agent_id, region, addresses, .. } = &context.enrolment;
         context.status.link().agent = agent_id.to_string();
@@ -160,7 +164,8 @@ impl LinkTask {
             if self.reload_keys() {
                 continue;
             }
-            let delay = BACKOFF.delay(self.backoff.next_attempt(), &mut clock::rng()).max(min_delay);
+            let delay =
+                BACKOFF.delay(self.backoff.next_attempt(), &mut clock::rng()).max(min_delay);
             tokio::select! {
                 () = tokio::time::sleep(delay) => {}
                 () = stop.cancelled() => return,
@@ -172,7 +177,8 @@ impl LinkTask {
     /// Runs a session to completion, and penalises its route if it stalled.
     async fn run_session(&mut self, link: Link, stop: &CancellationToken) -> CloseReason {
         let route = link.route.clone();
-        let peer = link.transport.peer_addr().map_or(route.address().to_owned(), |addr| addr.to_string());
+        let peer =
+            link.transport.peer_addr().map_or(route.address().to_owned(), |addr| addr.to_string());
         info!(peer, "connected");
         self.metrics.link_connects_total.inc();
         self.routes.handle_connected(clock::boot_ms());
@@ -183,7 +189,9 @@ impl LinkTask {
             CloseReason::Migrated(_, stall) => *stall,
             // Treat a gateway that closes the session like an unresponsive gateway.
             CloseReason::Session(
-                DisconnectReason::WelcomeTimeout | DisconnectReason::HeartbeatTimeout | DisconnectReason::ClosedByPeer { .. },
+                DisconnectReason::WelcomeTimeout
+                | DisconnectReason::HeartbeatTimeout
+                | DisconnectReason::ClosedByPeer { .. },
             ) => Some(Stall::Silent),
             _ => None,
         };
@@ -221,10 +229,10 @@ impl LinkTask {
 
     fn report_connect_error(&self, error: &ConnectError) {
         if error.has_pin_mismatch() {
-error!(%error, "the control plane's key does not match this agent's enrolment")
-} else {
-warn!(%error, "cannot connect")
-}
+            error!(%error, "the control plane's key does not match this agent's enrolment")
+        } else {
+            warn!(%error, "cannot connect")
+        }
         self.status.link().last_error = Some(error.to_string());
     }
 }

@@ -59,9 +59,9 @@ pub fn client_config(
         .map_err(TlsSetupError::Provider)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
-        .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(to_certified_key(
-            key,
-        )?)));
+        .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(
+            to_certified_key(key)?,
+        )));
     config.alpn_protocols = vec![hyperverge_protocol::ALPN.to_vec()];
     config.enable_early_data = false;
     config.resumption = rustls::client::Resumption::disabled();

@@ -5,7 +5,7 @@
 //! therefore doesn't need to be verified, and a TLS-terminating proxy can neither read nor modify
 //! the traffic.
 
-use super::connect::{LinkTransport, ConnectError, Connector, race};
+use super::connect::{ConnectError, Connector, LinkTransport, race};
 use super::quic::resolve;
 use super::tls::{self, PinMismatchFlag, SERVER_NAME};
 use crate::control_time::ControlTime;
@@ -47,20 +47,23 @@ async fn open(
         None => dial(&target, |error| websocket_error(raw_url, error)).await?,
     };
     if url.scheme() == "https" {
-        stream = wrap_tls(&url, stream, false).await.map_err(|error| websocket_error(raw_url, error))?;
+        stream =
+            wrap_tls(&url, stream, false).await.map_err(|error| websocket_error(raw_url, error))?;
     }
 
     let upgraded = websocket::connect(&url.as_str().replacen("http", "ws", 1), stream).await;
     let (stream, pump) = upgraded.map_err(|error| match &error {
-        UpgradeError::Status(status) if status.as_u16() == 426 => {
-            websocket_error(raw_url, format!("{error}; its reverse proxy must pass the header Upgrade"))
-        }
+        UpgradeError::Status(status) if status.as_u16() == 426 => websocket_error(
+            raw_url,
+            format!("{error}; its reverse proxy must pass the header Upgrade"),
+        ),
         _ => websocket_error(raw_url, error),
     })?;
 
     let pin_mismatch = PinMismatchFlag::default();
     let config = tls::client_config(&connector.key, &connector.pins, pin_mismatch.clone())?;
-    let name = ServerName::try_from(SERVER_NAME).map_err(|error| websocket_error(raw_url, error))?;
+    let name =
+        ServerName::try_from(SERVER_NAME).map_err(|error| websocket_error(raw_url, error))?;
     let peer = raw_url.to_owned();
     match TlsConnector::from(Arc::new(config)).connect(name, stream).await {
         Ok(stream) => Ok((Box::new(stream), LinkTransport::WebSocket(pump))),

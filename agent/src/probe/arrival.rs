@@ -64,7 +64,8 @@ impl ClockPair {
     pub(super) fn was_stepped_since(&self, earlier: &Self) -> bool {
         let elapsed = self.monotonic.saturating_duration_since(earlier.monotonic);
         let wall_elapsed = self.wall.checked_sub(earlier.wall);
-        wall_elapsed.is_none_or(|wall_elapsed| wall_elapsed.abs_diff(elapsed) > CLOCK_STEP_THRESHOLD)
+        wall_elapsed
+            .is_none_or(|wall_elapsed| wall_elapsed.abs_diff(elapsed) > CLOCK_STEP_THRESHOLD)
     }
 
     /// Converts a wall clock timestamp (since the Unix epoch) to the monotonic clock.
@@ -78,8 +79,9 @@ impl ClockPair {
     /// Converts a packet timestamp to an `Instant`. Returns `None` if it is not between `earlier`
     /// and this reading, or if the wall clock was stepped in between.
     fn arrival_time(&self, timestamp: Duration, earlier: &Self) -> Option<Instant> {
-        let at =
-            self.instant_from_wall(timestamp).filter(|at| (earlier.monotonic..=self.monotonic).contains(at));
+        let at = self
+            .instant_from_wall(timestamp)
+            .filter(|at| (earlier.monotonic..=self.monotonic).contains(at));
         if self.was_stepped_since(earlier) { None } else { at }
     }
 }
@@ -125,9 +127,13 @@ impl TimestampedReader {
             MsgFlags::empty(),
         )?;
         let now = ClockPair::now();
-        let timestamp =
-            message.cmsgs().ok().and_then(|messages| messages.into_iter().find_map(software_timestamp));
-        let arrived_at = timestamp.and_then(|timestamp| now.arrival_time(timestamp, &self.opened)).unwrap_or(now.monotonic);
+        let timestamp = message
+            .cmsgs()
+            .ok()
+            .and_then(|messages| messages.into_iter().find_map(software_timestamp));
+        let arrived_at = timestamp
+            .and_then(|timestamp| now.arrival_time(timestamp, &self.opened))
+            .unwrap_or(now.monotonic);
         let from = message.address.as_ref().and_then(socket_address);
         Ok(Arrival { bytes: message.bytes, from, arrived_at, read_at: now.monotonic })
     }
@@ -163,7 +169,8 @@ mod tests {
     fn timestamp_converts_to_monotonic_time() {
         let opened = ClockPair { monotonic: clock::monotonic(), wall: EPOCH };
         let now = ClockPair { monotonic: opened.monotonic + MS * 30, wall: EPOCH + MS * 30 };
-        let offset_of = |timestamp| now.arrival_time(timestamp, &opened).map(|at| at - opened.monotonic);
+        let offset_of =
+            |timestamp| now.arrival_time(timestamp, &opened).map(|at| at - opened.monotonic);
         assert_eq!(offset_of(EPOCH + MS * 10), Some(MS * 10));
         assert_eq!(offset_of(EPOCH), Some(Duration::ZERO));
         assert_eq!(offset_of(EPOCH + MS * 31), None, "in the future");
@@ -178,7 +185,11 @@ mod tests {
         for wall in [EPOCH + MS * 28, EPOCH + MS * 32, EPOCH - MS * 3_600, EPOCH * 2] {
             let now = ClockPair { monotonic: later, wall };
             for age_ms in [1, 10, 29] {
-                assert_eq!(now.arrival_time(wall - MS * age_ms, &opened), None, "{wall:?} {age_ms}");
+                assert_eq!(
+                    now.arrival_time(wall - MS * age_ms, &opened),
+                    None,
+                    "{wall:?} {age_ms}"
+                );
             }
         }
     }

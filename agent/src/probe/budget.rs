@@ -34,7 +34,8 @@ impl BodyBudget {
 
     /// Claims `additional` bytes. Returns `false` and claims nothing if they aren't available.
     fn try_acquire(&self, additional: usize) -> bool {
-        let add_within_capacity = |used: usize| used.checked_add(additional).filter(|sum| *sum <= self.capacity);
+        let add_within_capacity =
+            |used: usize| used.checked_add(additional).filter(|sum| *sum <= self.capacity);
         // Relaxed is enough for a counter that guards no other memory.
         self.used.try_update(Ordering::Relaxed, Ordering::Relaxed, add_within_capacity).is_ok()
     }
@@ -112,7 +113,10 @@ mod tests {
     #[test]
     fn exhausted_budget_reports_agent_fault() {
         let budget = BodyBudget::new(2 * limits::BODY_BUDGET_GRANULARITY);
-        let failure = budget.reservation().grow_to(2 * limits::BODY_BUDGET_GRANULARITY + 1).expect_err("too much");
+        let failure = budget
+            .reservation()
+            .grow_to(2 * limits::BODY_BUDGET_GRANULARITY + 1)
+            .expect_err("too much");
         assert_eq!(failure.reason, Reason::AgentFault);
         let kib = 2 * limits::BODY_BUDGET_GRANULARITY / 1_024;
         assert!(failure.message.contains(&format!("{kib} KiB")), "{}", failure.message);

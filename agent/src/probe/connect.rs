@@ -8,7 +8,7 @@ use super::failure::Failure;
 use super::handshake;
 use super::limits::MAX_CONNECT_ADDRESSES;
 use super::order::interleave_families;
-use super::race::{AttemptError, AddressRace};
+use super::race::{AddressRace, AttemptError};
 use super::wire::TimedTcpStream;
 use crate::clock;
 use hyperverge_protocol::egress::EgressPolicy;
@@ -75,7 +75,10 @@ pub async fn connect(
     let dial = async |address| connect_to(address).await.map_err(AttemptError::Retryable);
     let mut race = AddressRace::default();
     match deadline.run_phase(Phase::Connect, race.run(order, dial)).await {
-        Ok(dialled) => Ok(Connected { failed_addresses: race.failed_addresses, ..dialled?.check_peer(egress, start)? }),
+        Ok(dialled) => Ok(Connected {
+            failed_addresses: race.failed_addresses,
+            ..dialled?.check_peer(egress, start)?
+        }),
         Err(timeout) => Err(race.handle_timeout(timeout)),
     }
 }
@@ -87,7 +90,12 @@ pub(super) async fn connect_allowed(
 ) -> Result<Connected, Failure> {
     let UncheckedConnection { stream, address, handshake_time, .. } =
         deadline.run_phase(Phase::Connect, connect_to(address)).await??;
-    Ok(Connected { wire: TimedTcpStream::new(stream), address, duration: handshake_time, failed_addresses: Vec::new() })
+    Ok(Connected {
+        wire: TimedTcpStream::new(stream),
+        address,
+        duration: handshake_time,
+        failed_addresses: Vec::new(),
+    })
 }
 
 /// A connection whose peer address has not been checked against the egress policy yet.
@@ -116,7 +124,8 @@ async fn connect_to(address: SocketAddr) -> Result<UncheckedConnection, Failure>
     if is_self_connected(&stream, address) {
         return Err(to_failure(Errno::CONNREFUSED.into()));
     }
-    let handshake_time = handshake::round_trip_time(&stream).map_or(observed, |handshake_time| handshake_time.min(observed));
+    let handshake_time = handshake::round_trip_time(&stream)
+        .map_or(observed, |handshake_time| handshake_time.min(observed));
     Ok(UncheckedConnection { stream, address, started_at: start, handshake_time })
 }
 
@@ -129,7 +138,8 @@ async fn connect_to(address: SocketAddr) -> Result<UncheckedConnection, Failure>
 fn is_self_connected(stream: &TcpStream, dialled: SocketAddr) -> bool {
     dialled.port() >= MIN_UNPRIVILEGED_PORT
         && stream.local_addr().is_ok_and(|local| {
-            let equals_local = |peer: SocketAddr| (peer.ip(), peer.port()) == (local.ip(), local.port());
+            let equals_local =
+                |peer: SocketAddr| (peer.ip(), peer.port()) == (local.ip(), local.port());
             local.port() == dialled.port() && stream.peer_addr().is_ok_and(equals_local)
         })
 }
@@ -147,7 +157,9 @@ impl UncheckedConnection {
         let address = self.address;
         let with_address = |failure| ConnectFailure { failure, address: Some(address) };
         let peer = if address.ip().to_canonical().is_unspecified() {
-            self.stream.peer_addr().map_err(|error| with_address(classify_connect_error(address, &error)))?
+            self.stream
+                .peer_addr()
+                .map_err(|error| with_address(classify_connect_error(address, &error)))?
         } else {
             address
         };
@@ -205,7 +217,10 @@ pub(super) fn has_route(address: SocketAddr) -> bool {
 ///
 /// A local error outranks a target failure, because it means that an address was never tried. An
 /// unsupported address family ranks lowest.
-pub(super) fn most_significant_failure(previous: Option<ConnectFailure>, current: ConnectFailure) -> ConnectFailure {
+pub(super) fn most_significant_failure(
+    previous: Option<ConnectFailure>,
+    current: ConnectFailure,
+) -> ConnectFailure {
     let weight = |failed: &ConnectFailure| match (failed.failure.outcome, failed.failure.reason) {
         (_, Reason::UnsupportedFamily) => 0,
         (Outcome::Fail, Reason::ConnectUnreachable) => 1,

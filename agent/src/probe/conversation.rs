@@ -5,7 +5,7 @@
 //! the handshake as `tls`.
 
 use super::deadline::{Deadline, Phase};
-use super::dial::{add_duration, handshake_tls, elapsed_since};
+use super::dial::{add_duration, elapsed_since, handshake_tls};
 use super::failure::Failure;
 use super::limits;
 use super::tls::{Handshake, classify_read_error};
@@ -98,11 +98,7 @@ impl<'a> Conversation<'a> {
     /// Waits for more data, and fails if the connection is closed. Use
     /// [`recv_or_eof`](Self::recv_or_eof) to allow a clean close.
     pub async fn recv(&mut self, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
-        if self.recv_or_eof(deadline).await? {
-Ok(())
-} else {
-Err(self.unexpected_eof())
-}
+        if self.recv_or_eof(deadline).await? { Ok(()) } else { Err(self.unexpected_eof()) }
     }
 
     /// Returns the failure for a connection that the target closed prematurely.
@@ -152,11 +148,14 @@ Err(self.unexpected_eof())
             return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
         };
 
-        let secured = handshake_tls(handshake, self.display_name, wire, deadline, observation).await?;
+        let secured =
+            handshake_tls(handshake, self.display_name, wire, deadline, observation).await?;
         self.is_client_auth_pending = secured.client_cert_requested;
         if handshake.offers_alpn() && secured.stream.get_ref().1.alpn_protocol().is_none() {
-            let message =
-                format!("{} agreed on none of the protocols that were offered (ALPN)", self.display_name);
+            let message = format!(
+                "{} agreed on none of the protocols that were offered (ALPN)",
+                self.display_name
+            );
             return Err(Failure::target(Reason::TlsHandshake, message));
         }
         self.stream = Stream::Tls(Box::new(secured.stream));
@@ -242,7 +241,8 @@ Err(self.unexpected_eof())
         if let Some(failure) = error.and_then(Failure::from_local_error) {
             return failure;
         }
-        if let Some(failure) = error.and_then(|error| classify_read_error(self.display_name, error)) {
+        if let Some(failure) = error.and_then(|error| classify_read_error(self.display_name, error))
+        {
             return failure;
         }
 

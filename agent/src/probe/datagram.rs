@@ -41,7 +41,11 @@ impl DatagramSocket {
                 Failure::unsupported(Reason::AgentFault, message)
             })
         })?;
-        socket.socket().connect(server).await.map_err(|error| classify_datagram_error(server, &error))?;
+        socket
+            .socket()
+            .connect(server)
+            .await
+            .map_err(|error| classify_datagram_error(server, &error))?;
         Ok(socket)
     }
 

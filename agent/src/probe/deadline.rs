@@ -89,13 +89,16 @@ impl<'a> Deadline<'a> {
     /// reached.
     pub async fn run_untimed(&mut self, work: impl Future<Output = ()>) {
         let start = clock::monotonic();
-        let _result = tokio::time::timeout(CHECK_GRACE_PERIOD.saturating_sub(self.extension), work).await;
+        let _result =
+            tokio::time::timeout(CHECK_GRACE_PERIOD.saturating_sub(self.extension), work).await;
         self.extend(super::dial::elapsed_since(start));
     }
 
     /// Extends the deadline so that at least `min_remaining` is left, up to the maximum extension.
     pub fn ensure_remaining(&mut self, min_remaining: Duration) {
-        self.extend((clock::monotonic() + min_remaining).saturating_duration_since(self.expires_at));
+        self.extend(
+            (clock::monotonic() + min_remaining).saturating_duration_since(self.expires_at),
+        );
     }
 
     fn extend(&mut self, amount: Duration) {
@@ -115,7 +118,11 @@ impl<'a> Deadline<'a> {
 
     /// Runs one phase of a check, failing if the deadline passes first. A result that is already
     /// available wins over the timeout, because the target wasn't late.
-    pub async fn run_phase<F: Future>(&mut self, phase: Phase, work: F) -> Result<F::Output, Failure> {
+    pub async fn run_phase<F: Future>(
+        &mut self,
+        phase: Phase,
+        work: F,
+    ) -> Result<F::Output, Failure> {
         let mut work = pin!(work);
         let timer = &mut self.timer;
         let done = poll_fn(|cx| match work.as_mut().poll(cx) {
@@ -129,7 +136,8 @@ impl<'a> Deadline<'a> {
         // If the process was paused, all timers and sockets become ready at once. The runtime
         // handles socket events in batches, so yield several times to let this check's event
         // through. Otherwise one yield is enough.
-        let was_paused = clock::monotonic().saturating_duration_since(self.expires_at) > limits::TIMER_LAG_THRESHOLD;
+        let was_paused = clock::monotonic().saturating_duration_since(self.expires_at)
+            > limits::TIMER_LAG_THRESHOLD;
         for _ in 0..if was_paused { limits::MAX_FINAL_POLLS } else { 1 } {
             tokio::task::yield_now().await;
             if let Poll::Ready(output) = poll_once(work.as_mut()).await {

@@ -25,7 +25,8 @@ pub async fn dial(
     deadline: &mut Deadline<'_>,
     observation: &mut Observation,
 ) -> Result<TimedTcpStream, Failure> {
-    let addresses = route.resolve_endpoint(context, (destination, port), deadline, observation).await?;
+    let addresses =
+        route.resolve_endpoint(context, (destination, port), deadline, observation).await?;
     let start = clock::monotonic();
     match connect(route.policy(context), &addresses, port, deadline).await {
         Ok(connected) => {
@@ -56,12 +57,14 @@ pub async fn handshake_tls<S: TimedStream>(
     let waited_before = stream.total_wait();
     let result = deadline.run_phase(Phase::Tls, Box::pin(handshake.connect(stream))).await;
     let elapsed = elapsed_since(start);
-    let result = result.map(|result| result.map_err(|error| handshake.classify_error(display_name, &error)));
+    let result =
+        result.map(|result| result.map_err(|error| handshake.classify_error(display_name, &error)));
     let result = result.flatten();
 
     // Where possible, count only the time spent waiting for the peer, excluding local read delays
     // and CPU time.
-    let peer_time = result.as_ref().map_or(elapsed, |stream| stream.total_wait().saturating_sub(waited_before));
+    let peer_time =
+        result.as_ref().map_or(elapsed, |stream| stream.total_wait().saturating_sub(waited_before));
     add_duration(&mut observation.phases.tls, peer_time);
     if let Some(facts) = handshake.take_facts(result.as_ref().ok()) {
         tls::record_facts(observation, facts);

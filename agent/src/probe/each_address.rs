@@ -31,7 +31,8 @@ pub(super) async fn run(
     let lookup = timed!(spec.timeout(), |deadline, observation| {
         async {
             let (route, destination) = (Route::new(&spec.network), destination(context, spec)?);
-            let resolved = route.resolve(context, &destination, &mut deadline, &mut observation).await?;
+            let resolved =
+                route.resolve(context, &destination, &mut deadline, &mut observation).await?;
             addresses.extend_from_slice(&resolved);
             Ok(())
         }
@@ -51,8 +52,11 @@ pub(super) async fn run(
     let remaining = Span(spec.timeout().0.saturating_sub(Duration::from_millis(lookup_ms)));
     let check_address = |address: IpAddr| {
         let mut address_spec = MonitorSpec { timeout: Some(remaining), ..spec.clone() };
-        (address_spec.network.each_address, address_spec.network.addresses) = (false, vec![address]);
-        async move { (address, PreparedMonitor::new(context, &address_spec).run_once(context, check).await) }
+        (address_spec.network.each_address, address_spec.network.addresses) =
+            (false, vec![address]);
+        async move {
+            (address, PreparedMonitor::new(context, &address_spec).run_once(context, check).await)
+        }
     };
     let checks: FuturesUnordered<_> = addresses.into_iter().map(check_address).collect();
 
@@ -66,7 +70,8 @@ fn destination(context: &ProbeContext, spec: &MonitorSpec) -> Result<Destination
         return Ok(Destination::Addresses(spec.network.addresses.clone()));
     }
     let invalid_spec = |error: String| Failure::unsupported(Reason::UnsupportedSpec, error);
-    let host = parse_endpoint(&spec.connection_host()).map_err(|error| invalid_spec(error.to_string()))?;
+    let host =
+        parse_endpoint(&spec.connection_host()).map_err(|error| invalid_spec(error.to_string()))?;
     let allowed = context.0.egress.check_url_host(&host.url);
     allowed.map_err(|error| Failure::policy(Reason::PolicyAddress, &error))
 }

@@ -21,12 +21,17 @@ pub struct Target {
 impl Target {
     /// Parses a target, and checks its host against the egress policy as far as is possible without
     /// a DNS lookup.
-    pub fn new(text: &str, default_port: Option<u16>, egress: &EgressPolicy) -> Result<Self, Failure> {
+    pub fn new(
+        text: &str,
+        default_port: Option<u16>,
+        egress: &EgressPolicy,
+    ) -> Result<Self, Failure> {
         let invalid_target = |error: &dyn std::fmt::Display| {
             Failure::unsupported(Reason::UnsupportedSpec, format!("target {error}"))
         };
         let endpoint = parse_endpoint(text).map_err(|error| invalid_target(&error))?;
-        let port = endpoint.port.or(default_port).ok_or_else(|| invalid_target(&"must name a port"))?;
+        let port =
+            endpoint.port.or(default_port).ok_or_else(|| invalid_target(&"must name a port"))?;
         let host = endpoint.url.host().ok_or_else(|| invalid_target(&"must name a host"))?;
         let destination = egress
             .check_url_host(&endpoint.url)
@@ -82,7 +87,8 @@ mod tests {
         assert_eq!(forbidden.reason, Reason::PolicyAddress);
         let portless = Target::new("example.com", None, &egress).expect_err("no port");
         assert_eq!(portless.reason, Reason::UnsupportedSpec);
-        let with_default_port = Target::new("example.com", Some(123), &egress).expect("a usual port");
+        let with_default_port =
+            Target::new("example.com", Some(123), &egress).expect("a usual port");
         assert_eq!(with_default_port.display_name, "example.com:123");
     }
 }

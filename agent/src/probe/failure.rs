@@ -113,7 +113,9 @@ impl Failure {
     /// closed connection.
     pub fn ignore_if_stalled(self, elapsed: Duration, timeout: Span) -> Self {
         let overrun = elapsed.saturating_sub(timeout.0);
-        if overrun <= limits::STALL_THRESHOLD || !matches!(self.outcome, Outcome::Fail | Outcome::Degraded) {
+        if overrun <= limits::STALL_THRESHOLD
+            || !matches!(self.outcome, Outcome::Fail | Outcome::Degraded)
+        {
             return self;
         }
         let millis = overrun.as_millis();
@@ -165,12 +167,17 @@ pub fn invert_result(result: Result<(), Failure>) -> Result<(), Failure> {
 
 /// Converts a target failure into an agent fault if the host was suspended during the check. Timers
 /// stop during suspend, and the peer may have closed the connection in the meantime.
-pub fn ignore_if_suspended(result: Result<(), Failure>, suspended_for: Duration) -> Result<(), Failure> {
-    let blames_target = |failure: &Failure| matches!(failure.outcome, Outcome::Fail | Outcome::Degraded);
+pub fn ignore_if_suspended(
+    result: Result<(), Failure>,
+    suspended_for: Duration,
+) -> Result<(), Failure> {
+    let blames_target =
+        |failure: &Failure| matches!(failure.outcome, Outcome::Fail | Outcome::Degraded);
     if suspended_for <= limits::SUSPEND_THRESHOLD || !result.as_ref().is_err_and(blames_target) {
         return result;
     }
-    let message = format!("the agent's host slept for {} ms of the check", suspended_for.as_millis());
+    let message =
+        format!("the agent's host slept for {} ms of the check", suspended_for.as_millis());
     Err(Failure::unsupported(Reason::AgentFault, message))
 }
 
@@ -220,7 +227,11 @@ mod tests {
             (timeout.0 + limits::STALL_THRESHOLD, Outcome::Fail),
             (timeout.0 + limits::STALL_THRESHOLD * 2, Outcome::Unsupported),
         ] {
-            assert_eq!(refused.clone().ignore_if_stalled(elapsed, timeout).outcome, outcome, "{elapsed:?}");
+            assert_eq!(
+                refused.clone().ignore_if_stalled(elapsed, timeout).outcome,
+                outcome,
+                "{elapsed:?}"
+            );
         }
         let policy = Failure::policy(Reason::PolicyAddress, "x");
         assert_eq!(policy.clone().ignore_if_stalled(Duration::MAX, timeout), policy);
@@ -240,7 +251,10 @@ mod tests {
             (3_600, 9, Outcome::Policy, Outcome::Policy),
         ] {
             let failed = Err(Failure::new(outcome, Reason::TimeoutProcessing, "x"));
-            let result = ignore_if_suspended(failed, start.suspended_duration(&reading_after(boot_s, awake_s)));
+            let result = ignore_if_suspended(
+                failed,
+                start.suspended_duration(&reading_after(boot_s, awake_s)),
+            );
             let failure = result.expect_err("a failure stays one");
             assert_eq!(failure.outcome, expected, "{boot_s} {awake_s} {outcome:?}");
             assert_eq!(failure.reason == Reason::AgentFault, expected != outcome);
@@ -252,7 +266,8 @@ mod tests {
 
     #[test]
     fn invert_only_affects_target_outcomes() {
-        let invert = |failure: Failure| invert_result(Err(failure)).map_err(|failure| failure.reason);
+        let invert =
+            |failure: Failure| invert_result(Err(failure)).map_err(|failure| failure.reason);
         assert_eq!(invert(Failure::target(Reason::ConnectRefused, "x")), Ok(()));
         assert_eq!(invert(Failure::degraded(Reason::Latency, "x")), Err(Reason::Inverted));
         assert_eq!(invert_result(Ok(())), Err(Failure::unexpected_success()));
@@ -271,7 +286,8 @@ mod tests {
     fn long_message_is_truncated_at_char_boundary() {
         let failure = Failure::target(Reason::Status, "é".repeat(MAX_MESSAGE_BYTES));
         assert_eq!(failure.message.len(), MAX_MESSAGE_BYTES);
-        let failure = Failure::target(Reason::Status, format!("a{}", "é".repeat(MAX_MESSAGE_BYTES)));
+        let failure =
+            Failure::target(Reason::Status, format!("a{}", "é".repeat(MAX_MESSAGE_BYTES)));
         assert_eq!(failure.message.len(), MAX_MESSAGE_BYTES - 1);
     }
 }

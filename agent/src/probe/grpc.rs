@@ -4,8 +4,8 @@
 
 use super::deadline::timed;
 use super::failure::Failure;
-use super::http::{HttpProbe, CapturedResponse, Session};
-use super::{CheckId, ProbeOutput, Probe, ProbeContext};
+use super::http::{CapturedResponse, HttpProbe, Session};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{HttpOptions, HttpVersion, Kind, Method, MonitorSpec};
 use hyperverge_protocol::outcome::Reason;
@@ -58,17 +58,27 @@ impl Probe for GrpcProbe {
             ..spec.http.shared()
         };
 
-        let display_name = if service.is_empty() { spec.target.clone() } else { service.to_owned() };
-        Ok(Self { http: HttpProbe::prepare(context, &http_spec)?, timeout: spec.timeout(), display_name })
+        let display_name =
+            if service.is_empty() { spec.target.clone() } else { service.to_owned() };
+        Ok(Self {
+            http: HttpProbe::prepare(context, &http_spec)?,
+            timeout: spec.timeout(),
+            display_name,
+        })
     }
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
         let mut session = Session::with_response_capture();
         let mut output = timed!(self.timeout, |deadline, observation| {
-            let request = self.http.send(context, check, None, &mut session, &mut deadline, &mut observation);
+            let request =
+                self.http.send(context, check, None, &mut session, &mut deadline, &mut observation);
             let (result, response) = (request.await, session.take_response());
             // An error reported by the server takes precedence over an exceeded limit.
-            if response.headers.is_empty() { result } else { self.evaluate_response(&response).and(result) }
+            if response.headers.is_empty() {
+                result
+            } else {
+                self.evaluate_response(&response).and(result)
+            }
         });
 
         // Drop the HTTP details and the binary body, which aren't useful to users.
@@ -84,8 +94,11 @@ impl GrpcProbe {
     fn evaluate_response(&self, response: &CapturedResponse) -> Result<(), Failure> {
         let header = |name| response.headers.get(name).map(|value| value.as_bytes());
         let code = header("grpc-status").map_or("0".into(), String::from_utf8_lossy);
-        let name =
-            code.parse().ok().and_then(|code| STATUS_NAMES.split(' ').nth(code)).unwrap_or("UNKNOWN");
+        let name = code
+            .parse()
+            .ok()
+            .and_then(|code| STATUS_NAMES.split(' ').nth(code))
+            .unwrap_or("UNKNOWN");
         let (reason, description) = match name {
             "OK" => return self.evaluate_health(&response.body),
             "UNAUTHENTICATED" | "PERMISSION_DENIED" => (&grpc::LOGIN, "refuses the call"),
@@ -94,21 +107,30 @@ impl GrpcProbe {
             _ => (&grpc::NOT_SERVING, "answers with an error"),
         };
 
-        let server_message = percent_decode(header("grpc-message").unwrap_or_default()).decode_utf8_lossy();
+        let server_message =
+            percent_decode(header("grpc-message").unwrap_or_default()).decode_utf8_lossy();
         let detail = format!("{name}: {}", excerpt(&server_message, MAX_MESSAGE_CHARS));
-        let message = format!("{} {description} ({})", self.display_name, detail.trim_end_matches([':', ' ']));
+        let message = format!(
+            "{} {description} ({})",
+            self.display_name,
+            detail.trim_end_matches([':', ' '])
+        );
         Err(Failure::target(Reason::Of(reason), message))
     }
 
     fn evaluate_health(&self, body: &[u8]) -> Result<(), Failure> {
-        let health = body.get(PREFIX_BYTES..).and_then(|message| HealthCheckResponse::decode(message).ok());
+        let health =
+            body.get(PREFIX_BYTES..).and_then(|message| HealthCheckResponse::decode(message).ok());
         let description = match health.map(|health| health.status) {
             Some(1) => return Ok(()),
             Some(2) => "says that it is not serving (NOT_SERVING)",
             Some(3) => "is not known to the health service (SERVICE_UNKNOWN)",
             _ => "does not say that it is serving",
         };
-        Err(Failure::target(Reason::Of(&grpc::NOT_SERVING), format!("{} {description}", self.display_name)))
+        Err(Failure::target(
+            Reason::Of(&grpc::NOT_SERVING),
+            format!("{} {description}", self.display_name),
+        ))
     }
 }
 

@@ -57,8 +57,11 @@ impl LookupTiming {
     }
 
     fn duration(&self) -> Option<Duration> {
-        let is_complete = self.queried_types != 0 && self.queried_types == self.answered_types && !self.is_incomplete;
-        is_complete.then_some(self.last_response_at?.saturating_duration_since(self.first_query_at?))
+        let is_complete = self.queried_types != 0
+            && self.queried_types == self.answered_types
+            && !self.is_incomplete;
+        is_complete
+            .then_some(self.last_response_at?.saturating_duration_since(self.first_query_at?))
     }
 }
 
@@ -164,7 +167,9 @@ impl DnsUdpSocket for TimingSocket {
             match self.socket.try_io(Interest::READABLE, receive) {
                 Ok(arrival) => {
                     let Some(from) = arrival.from else { continue };
-                    update_timing(|timing| timing.record_response(&buffer[..arrival.bytes], arrival.arrived_at));
+                    update_timing(|timing| {
+                        timing.record_response(&buffer[..arrival.bytes], arrival.arrived_at)
+                    });
                     return Poll::Ready(Ok((arrival.bytes, from)));
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}

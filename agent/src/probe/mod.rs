@@ -342,12 +342,22 @@ impl PreparedMonitor {
         let is_limited = context.0.rules.checks_per_minute > 0 && probe.is_ok();
         let rate_limit_key = is_limited.then(|| spec.connection_host().into());
         let preview_spec = context.is_previewing().then(|| spec.clone().into());
-        Self { probe, invert: spec.invert, timeout, secrets, per_address_spec, preview_spec, rate_limit_key }
+        Self {
+            probe,
+            invert: spec.invert,
+            timeout,
+            secrets,
+            per_address_spec,
+            preview_spec,
+            rate_limit_key,
+        }
     }
 
     /// Runs one check, which finishes within [`MonitorSpec::max_check_duration`].
     pub async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
-        if let Some(Err(failure)) = self.rate_limit_key.as_ref().map(|host| context.check_rate_limit(host)) {
+        if let Some(Err(failure)) =
+            self.rate_limit_key.as_ref().map(|host| context.check_rate_limit(host))
+        {
             return Observation::new(failure.outcome, Some(failure.reason), failure.message);
         }
         match &self.per_address_spec {
@@ -372,7 +382,8 @@ impl PreparedMonitor {
             Some(failure) if is_ok_or_degraded(&result) => Err(failure),
             _ => result,
         };
-        let result = failure::ignore_if_suspended(result, start.suspended_duration(&ClockReading::now()));
+        let result =
+            failure::ignore_if_suspended(result, start.suspended_duration(&ClockReading::now()));
         match if self.invert { invert_result(result) } else { result } {
             Ok(()) => observation.sample = Vec::new(),
             Err(failure) => failure.apply_to(&mut observation),
@@ -388,11 +399,12 @@ impl PreparedMonitor {
         }
 
         self.secrets.redact(&mut observation, &received_secrets);
-        observation.preview =
-            observation.preview.take().zip(self.preview_spec.as_ref()).map(|(mut preview, spec)| {
+        observation.preview = observation.preview.take().zip(self.preview_spec.as_ref()).map(
+            |(mut preview, spec)| {
                 redact_preview(&mut preview, spec, &received_secrets);
                 preview
-            });
+            },
+        );
         observation
     }
 }

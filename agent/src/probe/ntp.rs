@@ -10,11 +10,11 @@ use super::dial::{add_duration, elapsed_since};
 use super::endpoint::Target;
 use super::failure::Failure;
 use super::order::interleave_families;
-use super::race::{AttemptError, AddressRace};
+use super::race::{AddressRace, AttemptError};
 use super::route::Route;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput, limits};
 use crate::clock;
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -78,7 +78,8 @@ impl NtpProbe {
         observation: &mut Observation,
     ) -> Result<ClockMeasurement, Failure> {
         let endpoint = (&self.target.destination, self.target.port);
-        let addresses = self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+        let addresses =
+            self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
         let candidates = interleave_families(&addresses).take(limits::MAX_CONNECT_ADDRESSES);
         let candidates = candidates.map(|address| SocketAddr::new(address, self.target.port));
 
@@ -102,9 +103,12 @@ impl NtpProbe {
         add_duration(&mut observation.phases.processing, elapsed_since(start));
         observation.address = error.address;
         let stray_count = stray_count.into_inner();
-        let received_only_strays = error.failure.reason == Reason::TimeoutProcessing && stray_count > 0;
+        let received_only_strays =
+            error.failure.reason == Reason::TimeoutProcessing && stray_count > 0;
         match error.address {
-            Some(server) if received_only_strays => Err(stray_datagrams_failure(stray_count, server)),
+            Some(server) if received_only_strays => {
+                Err(stray_datagrams_failure(stray_count, server))
+            }
             _ => Err(error.failure),
         }
     }
@@ -122,7 +126,8 @@ impl NtpProbe {
         facts.add(&ntp::STRATUM, Number(measurement.stratum.into()));
         facts.add(&ntp::REFERENCE, Text(measurement.reference.clone()));
 
-        let exceeded = |limits: &NtpLimits| limits.violation(measurement.offset_us, measurement.stratum);
+        let exceeded =
+            |limits: &NtpLimits| limits.violation(measurement.offset_us, measurement.stratum);
         if let Some((reason, message)) = exceeded(&self.options.expect) {
             return Err(Failure::target(reason, message));
         }
@@ -146,11 +151,15 @@ struct TimedReply {
 }
 
 /// Queries one server, incrementing `stray_count` for each unrelated datagram.
-async fn query_server(server: SocketAddr, stray_count: &AtomicU32) -> Result<TimedReply, AttemptError> {
+async fn query_server(
+    server: SocketAddr,
+    stray_count: &AtomicU32,
+) -> Result<TimedReply, AttemptError> {
     let mut socket = DatagramSocket::connect(server).await.map_err(AttemptError::Retryable)?;
     let nonce: u64 = clock::rng().random();
     let (start, wall_time) = clock::monotonic_and_wall();
-    let to_attempt_error = |error: std::io::Error| AttemptError::Retryable(classify_datagram_error(server, &error));
+    let to_attempt_error =
+        |error: std::io::Error| AttemptError::Retryable(classify_datagram_error(server, &error));
     socket.socket().send(&encode_query(nonce)).await.map_err(to_attempt_error)?;
 
     // Read only the fixed-size message, ignoring any extensions and signatures.
@@ -162,7 +171,14 @@ async fn query_server(server: SocketAddr, stray_count: &AtomicU32) -> Result<Tim
             let elapsed = arrival.arrived_at.max(start).saturating_duration_since(start);
             let sent_at = ntp_timestamp(wall_time);
             let received_at = ntp_timestamp(wall_time + elapsed);
-            return Ok(TimedReply { server, reply, len: arrival.bytes, elapsed, sent_at, received_at });
+            return Ok(TimedReply {
+                server,
+                reply,
+                len: arrival.bytes,
+                elapsed,
+                sent_at,
+                received_at,
+            });
         }
 
         let count = stray_count.fetch_add(1, Relaxed) + 1;
@@ -173,8 +189,9 @@ async fn query_server(server: SocketAddr, stray_count: &AtomicU32) -> Result<Tim
 }
 
 fn stray_datagrams_failure(stray_count: u32, server: SocketAddr) -> Failure {
-    let message =
-        format!("{server} sent {stray_count} datagram(s), none of which is an answer to the question");
+    let message = format!(
+        "{server} sent {stray_count} datagram(s), none of which is an answer to the question"
+    );
     Failure::target(Reason::Of(&ntp::MALFORMED), message)
 }
 

@@ -24,8 +24,11 @@ pub(super) fn interleave_families(addresses: &[IpAddr]) -> impl Iterator<Item = 
 /// Finds the source address for `destination` by connecting a UDP socket, which consults the
 /// routing table without sending anything.
 fn lookup_route(destination: IpAddr) -> AddressPair {
-    let unspecified: IpAddr =
-        if destination.is_ipv6() { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
+    let unspecified: IpAddr = if destination.is_ipv6() {
+        Ipv6Addr::UNSPECIFIED.into()
+    } else {
+        Ipv4Addr::UNSPECIFIED.into()
+    };
     let source = UdpSocket::bind(SocketAddr::new(unspecified, 0)).and_then(|socket| {
         socket.connect(SocketAddr::new(destination, ROUTE_LOOKUP_PORT))?;
         socket.local_addr()

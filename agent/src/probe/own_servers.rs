@@ -9,7 +9,7 @@
 
 use super::failure::Failure;
 use super::limits::{
-    DNS_TEST_QUERY_DELAY, NAME_SERVER_HEALTH_TTL, DNS_TEST_QUERY_TIMEOUT, RESOLV_CONF_POLL_INTERVAL,
+    DNS_TEST_QUERY_DELAY, DNS_TEST_QUERY_TIMEOUT, NAME_SERVER_HEALTH_TTL, RESOLV_CONF_POLL_INTERVAL,
 };
 use crate::clock;
 use hyperverge_protocol::outcome::Reason;
@@ -73,7 +73,8 @@ impl NameServerHealth {
         if !self.is_stale(clock::boot_ms()) {
             return true;
         }
-        let is_healthy = tokio::time::timeout(DNS_TEST_QUERY_TIMEOUT, test_query).await.unwrap_or(false);
+        let is_healthy =
+            tokio::time::timeout(DNS_TEST_QUERY_TIMEOUT, test_query).await.unwrap_or(false);
         if is_healthy {
             self.record_response();
         }
@@ -178,7 +179,8 @@ mod tests {
         let hosts_file = dir.path().join("hosts");
         let watched = WatchedFile::new(&[&file, &hosts_file], |file| fs::read_to_string(file).ok());
         let now = clock::boot_ms();
-        let interval_ms = i64::try_from(RESOLV_CONF_POLL_INTERVAL.as_millis()).expect("a short time");
+        let interval_ms =
+            i64::try_from(RESOLV_CONF_POLL_INTERVAL.as_millis()).expect("a short time");
         assert_eq!(*watched.current_at(now), None);
 
         fs::write(&file, "nameserver 192.0.2.1").expect("a file");
@@ -194,7 +196,10 @@ mod tests {
         assert_eq!(second.as_deref(), Some("nameserver 192.0.2.2"));
 
         fs::write(&hosts_file, "192.0.2.3 shop").expect("a file");
-        assert!(!Arc::ptr_eq(&second, &watched.current_at(now + 4 * interval_ms)), "the other file changed");
+        assert!(
+            !Arc::ptr_eq(&second, &watched.current_at(now + 4 * interval_ms)),
+            "the other file changed"
+        );
     }
 
     #[test]

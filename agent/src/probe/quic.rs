@@ -15,7 +15,7 @@ use super::dial::{add_duration, elapsed_since};
 use super::failure::Failure;
 use super::limits;
 use super::order::interleave_families;
-use super::race::{AttemptError, AddressRace};
+use super::race::{AddressRace, AttemptError};
 use super::route::Route;
 use super::tls::{self, Handshake, TlsClient};
 use crate::clock;
@@ -126,7 +126,10 @@ async fn connect_to_address(
 ) -> Result<(SocketAddr, quinn::Connection), AttemptError> {
     if !has_route(address) {
         let message = format!("the agent's host has no route to {address}");
-        return Err(AttemptError::Retryable(Failure::unsupported(Reason::UnsupportedFamily, message)));
+        return Err(AttemptError::Retryable(Failure::unsupported(
+            Reason::UnsupportedFamily,
+            message,
+        )));
     }
 
     let handshake = client.new_handshake(target.name);
@@ -142,7 +145,8 @@ async fn connect_to_address(
         SocketAddr::V4(_) => (Ipv4Addr::UNSPECIFIED, 0).into(),
         SocketAddr::V6(_) => (Ipv6Addr::UNSPECIFIED, 0).into(),
     };
-    let endpoint = Endpoint::client(local).map_err(|error| AttemptError::Fatal(socket_failure(&error)))?;
+    let endpoint =
+        Endpoint::client(local).map_err(|error| AttemptError::Fatal(socket_failure(&error)))?;
     let name = handshake.server_name().to_str();
     let connecting = endpoint.connect_with(config, address, &name);
     let result = connecting.map_err(|error| setup_error(&error))?.await;
@@ -156,8 +160,15 @@ async fn connect_to_address(
     }
 }
 
-fn classify_error(address: SocketAddr, display_name: &str, handshake: &Handshake, error: &ConnectionError) -> AttemptError {
-    let handshake_failure = |description: &str| Failure::target(Reason::TlsHandshake, format!("{display_name} {description}"));
+fn classify_error(
+    address: SocketAddr,
+    display_name: &str,
+    handshake: &Handshake,
+    error: &ConnectionError,
+) -> AttemptError {
+    let handshake_failure = |description: &str| {
+        Failure::target(Reason::TlsHandshake, format!("{display_name} {description}"))
+    };
     match error {
         ConnectionError::TimedOut => {
             let message = format!("{address} did not answer");

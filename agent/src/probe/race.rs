@@ -53,17 +53,21 @@ impl AddressRace {
 
             let completed = match remaining.peek() {
                 None => running.next().await,
-                Some(_) => match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, running.next()).await {
-                    Ok(completed) => completed,
-                    Err(_) => continue,
-                },
+                Some(_) => {
+                    match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, running.next()).await {
+                        Ok(completed) => completed,
+                        Err(_) => continue,
+                    }
+                }
             };
             match completed {
                 Some((_, Ok(output))) => return Ok(output),
                 Some((address, Err(AttemptError::Fatal(failure)))) => {
                     return Err(ConnectFailure { failure, address: Some(address) });
                 }
-                Some((address, Err(AttemptError::Retryable(failure)))) => self.record_failure(failure, Some(address)),
+                Some((address, Err(AttemptError::Retryable(failure)))) => {
+                    self.record_failure(failure, Some(address))
+                }
                 None => return Err(self.take_failure()),
             }
         }
@@ -82,7 +86,10 @@ impl AddressRace {
         {
             self.failed_addresses.push(FailedAddress::new(address.ip(), Some(failure.reason)));
         }
-        self.primary_failure = Some(most_significant_failure(self.primary_failure.take(), ConnectFailure { failure, address }));
+        self.primary_failure = Some(most_significant_failure(
+            self.primary_failure.take(),
+            ConnectFailure { failure, address },
+        ));
     }
 
     fn take_failure(&mut self) -> ConnectFailure {

@@ -7,7 +7,7 @@
 
 use super::failure::Failure;
 use super::lanes::ResolverPool;
-use super::lookup::{self, TimingProvider, Resolver};
+use super::lookup::{self, Resolver, TimingProvider};
 use super::own_servers::{self, HOSTS_FILE, NameServerHealth, RESOLV_CONF, WatchedFile};
 use crate::clock;
 use futures_util::future::{BoxFuture, join};
@@ -85,7 +85,8 @@ impl SystemResolver {
     /// Creates a resolver that uses the name servers in `config` instead of the host's.
     pub fn with_config(config: ResolverConfig, options: ResolverOpts) -> Self {
         let result = Resolvers::new(config, options);
-        let resolvers = WatchedFile::fixed(result.map_err(|error| error.to_string()), Resolvers::from_file);
+        let resolvers =
+            WatchedFile::fixed(result.map_err(|error| error.to_string()), Resolvers::from_file);
         Self { resolvers, health: NameServerHealth::default() }
     }
 }
@@ -114,7 +115,8 @@ impl Resolvers {
 
     /// Runs [`FamilyResolvers::look_up`] on a resolver that isn't already looking up `name`.
     async fn look_up(&self, name: &str, family: Family) -> Vec<Result<LookupIp, NetError>> {
-        let create_resolvers = || FamilyResolvers::new(&self.config, &self.options, &self.hosts).ok();
+        let create_resolvers =
+            || FamilyResolvers::new(&self.config, &self.options, &self.hosts).ok();
         let (resolvers, guard) = self.pool.acquire(name, create_resolvers);
         if guard.is_none() {
             lookup::invalidate_timing();
@@ -138,7 +140,8 @@ impl Resolvers {
             self.hosts.lookup_static_host(&Query::query(query_name.clone(), record_type)).is_some()
         });
         let dots = labels.matches('.').count();
-        query_name.set_fqdn(name.ends_with('.') || is_in_hosts_file || dots >= self.options.ndots.max(1));
+        query_name
+            .set_fqdn(name.ends_with('.') || is_in_hosts_file || dots >= self.options.ndots.max(1));
         Ok(query_name)
     }
 
@@ -209,7 +212,8 @@ impl Resolve for SystemResolver {
 
             let started_ms = clock::boot_ms();
             let lookup = resolvers.look_up(name, family);
-            let results = self.health.run_with_health_check(lookup, resolvers.send_test_query()).await;
+            let results =
+                self.health.run_with_health_check(lookup, resolvers.send_test_query()).await;
             let has_valid_response = results.iter().any(|result| match result {
                 Ok(ips) => !is_from_hosts_file(ips),
                 Err(error) => response_code(error).is_some_and(is_valid_response),
@@ -224,9 +228,13 @@ impl Resolve for SystemResolver {
                 match result {
                     Ok(ips) => addresses.extend(ips.iter()),
                     Err(NetError::Timeout) if self.is_unresponsive(started_ms) => {
-                        failure = Some(most_informative(failure, own_servers::unresponsive_failure()));
+                        failure =
+                            Some(most_informative(failure, own_servers::unresponsive_failure()));
                     }
-                    Err(error) => failure = Some(most_informative(failure, classify_error(name, family, &error))),
+                    Err(error) => {
+                        failure =
+                            Some(most_informative(failure, classify_error(name, family, &error)))
+                    }
                 }
             }
 
@@ -317,7 +325,9 @@ fn classify_error(name: &str, family: Family, error: &NetError) -> Failure {
         }
         // The resolver only contacts the host's name servers, so an I/O error isn't a target
         // failure.
-        NetError::Io(error) => Failure::from_local_error(error).unwrap_or_else(|| unreachable_failure(error)),
+        NetError::Io(error) => {
+            Failure::from_local_error(error).unwrap_or_else(|| unreachable_failure(error))
+        }
         NetError::NoConnections => unreachable_failure(error),
         NetError::Busy => {
             Failure::unsupported(Reason::AgentFault, "the agent's resolver is overloaded")
@@ -363,8 +373,12 @@ mod tests {
     fn most_informative_lookup_failure_is_reported() {
         let target_failure = |reason| Failure::target(reason, "x");
         let agent_failure = Failure::unsupported(Reason::AgentFault, "x");
-        let by_priority =
-            [target_failure(Reason::DnsNoAddress), target_failure(Reason::DnsNxdomain), target_failure(Reason::DnsServfail), agent_failure];
+        let by_priority = [
+            target_failure(Reason::DnsNoAddress),
+            target_failure(Reason::DnsNxdomain),
+            target_failure(Reason::DnsServfail),
+            agent_failure,
+        ];
         for pair in by_priority.windows(2) {
             let [lower, higher] = pair else { panic!("pairs") };
             assert_eq!(most_informative(Some(lower.clone()), higher.clone()), *higher);

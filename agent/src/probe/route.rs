@@ -10,7 +10,7 @@ use super::dial::{add_duration, elapsed_since};
 use super::failure::Failure;
 use super::{lookup, own_servers};
 use crate::clock;
-use hyperverge_protocol::egress::{EgressViolation, Destination, EgressPolicy};
+use hyperverge_protocol::egress::{Destination, EgressPolicy, EgressViolation};
 use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::monitor::{Family, NetworkOptions};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -111,10 +111,10 @@ impl Route {
                 let result = result.map(|(addresses, _)| addresses).map_err(|timeout| {
                     let elapsed_ms = i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX);
                     if context.0.resolver.is_unresponsive(clock::boot_ms() - elapsed_ms) {
-own_servers::unresponsive_failure()
-} else {
-timeout
-}
+                        own_servers::unresponsive_failure()
+                    } else {
+                        timeout
+                    }
                 });
                 (name.as_str(), Cow::from(result??))
             }
@@ -124,7 +124,9 @@ timeout
             Destination::Name(name) if self.addresses.is_empty() => Some(name.as_str()),
             _ => None,
         };
-        self.policy(context).check_addresses(&resolved).map_err(|rule| denied_failure(resolved_name, &rule))?;
+        self.policy(context)
+            .check_addresses(&resolved)
+            .map_err(|rule| denied_failure(resolved_name, &rule))?;
 
         let filtered = self.filter_by_family(resolved);
         if filtered.is_empty() {
@@ -208,7 +210,8 @@ mod tests {
             ..ProbeSettings::default()
         })
         .expect("a context");
-        let options = NetworkOptions { addresses: metadata_addresses(), ..NetworkOptions::default() };
+        let options =
+            NetworkOptions { addresses: metadata_addresses(), ..NetworkOptions::default() };
         let name = Destination::Name("shop.test".to_owned());
         let timeout = Span::from_secs(10);
         let end = clock::monotonic() + timeout.0;

@@ -13,6 +13,7 @@
 
 mod alert;
 mod algorithms;
+mod cache;
 mod certificate;
 mod clients;
 mod facts;
@@ -21,10 +22,9 @@ mod handshake;
 mod options;
 mod path;
 mod raw_key;
-mod cache;
+mod recorder;
 mod rejection;
 mod verifier;
-mod recorder;
 
 pub use alert::{classify_quic_close, classify_read_error, quic_alert};
 pub use clients::{TlsClient, TlsClients};

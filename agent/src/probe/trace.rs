@@ -39,7 +39,8 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
         context.check_rate_limit(&target.ip().to_string()).map_err(|failure| failure.message)?;
     }
 
-    let replies = probe_hops(target).await.map_err(|error| classify_connect_error(target, &error).message)?;
+    let replies =
+        probe_hops(target).await.map_err(|error| classify_connect_error(target, &error).message)?;
     Ok(trace::build_result(&replies, &context.0.egress))
 }
 
@@ -90,11 +91,17 @@ fn send_probe(target: SocketAddr, time_to_live: u8) -> io::Result<AsyncFd<Socket
     }
 }
 
-async fn receive_reply(socket: AsyncFd<Socket>, target: SocketAddr, sent_at: Instant) -> Option<Reply> {
+async fn receive_reply(
+    socket: AsyncFd<Socket>,
+    target: SocketAddr,
+    sent_at: Instant,
+) -> Option<Reply> {
     let _ready = socket.ready(Interest::WRITABLE | Interest::ERROR).await.ok()?;
     let round_trip_us = u64::try_from(elapsed_since(sent_at).as_micros()).ok()?;
     let socket = socket.get_ref();
-    if let Some((kind, _, from)) = RecvBuffer::new().receive(socket, true).ok().and_then(|datagram| datagram.error) {
+    if let Some((kind, _, from)) =
+        RecvBuffer::new().receive(socket, true).ok().and_then(|datagram| datagram.error)
+    {
         let time_exceeded = if target.is_ipv4() { TIME_EXCEEDED.0 } else { TIME_EXCEEDED.1 };
         let end = (kind != time_exceeded).then_some(TraceEnd::Unreachable);
         return Some(Reply { from: from?, round_trip_us, end });

@@ -7,11 +7,11 @@ use super::dial::{add_duration, elapsed_since};
 use super::endpoint::Target;
 use super::failure::Failure;
 use super::order::interleave_families;
-use super::race::{AttemptError, AddressRace};
+use super::race::{AddressRace, AttemptError};
 use super::route::Route;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput, limits};
 use crate::clock;
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -78,7 +78,8 @@ impl UdpProbe {
         observation: &mut Observation,
     ) -> Result<(), Failure> {
         let endpoint = (&self.target.destination, self.target.port);
-        let addresses = self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+        let addresses =
+            self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
         let candidates = interleave_families(&addresses).take(limits::MAX_CONNECT_ADDRESSES);
         let candidates = candidates.map(|address| SocketAddr::new(address, self.target.port));
 
@@ -118,7 +119,9 @@ impl UdpProbe {
     ) -> Result<MatchedResponse, AttemptError> {
         let mut socket = DatagramSocket::connect(server).await.map_err(AttemptError::Retryable)?;
         let start = clock::monotonic();
-        let to_attempt_error = |error: std::io::Error| AttemptError::Retryable(classify_datagram_error(server, &error));
+        let to_attempt_error = |error: std::io::Error| {
+            AttemptError::Retryable(classify_datagram_error(server, &error))
+        };
         socket.socket().send(&self.payload).await.map_err(to_attempt_error)?;
 
         let mut buffer = vec![0; limits::MAX_UDP_RESPONSE_BYTES];
@@ -133,7 +136,8 @@ impl UdpProbe {
             *mismatch_sample.lock().unwrap_or_else(PoisonError::into_inner) = Some(sample);
         }
 
-        let message = format!("{server} sent {} answers, none as expected", limits::MAX_STRAY_DATAGRAMS);
+        let message =
+            format!("{server} sent {} answers, none as expected", limits::MAX_STRAY_DATAGRAMS);
         Err(AttemptError::Fatal(Failure::target(Reason::Of(&udp::UNEXPECTED_RESPONSE), message)))
     }
 }

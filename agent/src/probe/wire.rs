@@ -280,7 +280,8 @@ mod tests {
             (&[SINGLE_SEGMENT_BYTES + 1], true),
             (&[1, 1], true),
         ] {
-            let mut client = TimedTcpStream::new(TcpStream::connect(address).await.expect("a connection"));
+            let mut client =
+                TimedTcpStream::new(TcpStream::connect(address).await.expect("a connection"));
             for len in writes {
                 client.write_all(&vec![0; *len]).await.expect("sent");
             }
@@ -297,7 +298,8 @@ mod tests {
             while stream.write_all(&[0; 64 * 1024]).await.is_ok() {}
         });
 
-        let mut client = TimedTcpStream::new(TcpStream::connect(address).await.expect("a connection"));
+        let mut client =
+            TimedTcpStream::new(TcpStream::connect(address).await.expect("a connection"));
         let mut buffer = vec![0; 64 * 1024];
         let mut bytes_read = 0;
         let error = loop {

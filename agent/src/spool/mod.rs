@@ -30,7 +30,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::info;
-use writer::{Command, WriterContext, Writer};
+use writer::{Command, Writer, WriterContext};
 
 /// An error that occurred while opening the spool.
 #[derive(Debug, thiserror::Error)]
@@ -148,7 +148,10 @@ impl Spool {
 
         let next_number = |lane| recovered.spool.next_number(lane);
         let contents = SpoolContents {
-            next_numbers: SequenceNumbers { live: next_number(Lane::Live), backlog: next_number(Lane::Backlog) },
+            next_numbers: SequenceNumbers {
+                live: next_number(Lane::Live),
+                backlog: next_number(Lane::Backlog),
+            },
             resume: recovered.resume.clone(),
             pending_live: recovered.spool.unacked_numbers(Lane::Live).collect(),
             pending_backlog: recovered.spool.unacked_numbers(Lane::Backlog).collect(),

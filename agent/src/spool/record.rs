@@ -105,7 +105,10 @@ impl Record {
 
     /// Decodes `bytes` as exactly one record. Returns `None` if the record is corrupt.
     pub(super) fn decode_exact(bytes: &Bytes) -> Option<Self> {
-        Self::decode(bytes).ok().filter(|(_, length)| *length == bytes.len()).map(|(record, _)| record)
+        Self::decode(bytes)
+            .ok()
+            .filter(|(_, length)| *length == bytes.len())
+            .map(|(record, _)| record)
     }
 }
 
@@ -150,7 +153,10 @@ pub(super) fn parse_segment(file: &Bytes) -> Segment {
 }
 
 fn next_marker(bytes: &[u8]) -> usize {
-    bytes.windows(RECORD_MARKER.len()).position(|window| window == RECORD_MARKER).unwrap_or(bytes.len())
+    bytes
+        .windows(RECORD_MARKER.len())
+        .position(|window| window == RECORD_MARKER)
+        .unwrap_or(bytes.len())
 }
 
 #[cfg(test)]

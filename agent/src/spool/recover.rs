@@ -75,7 +75,8 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<RecoveredSt
 
     let resume = resume_state(&spool, &recent_records);
     let is_new_spool = saved.last_segment == 0 && last_found_id == 0;
-    let numbers_known = meta.is_some() && (is_new_spool || last_found_id >= saved.last_segment.max(1));
+    let numbers_known =
+        meta.is_some() && (is_new_spool || last_found_id >= saved.last_segment.max(1));
     let last_segment = saved.last_segment.max(last_found_id);
     Ok(RecoveredState { spool, resume, numbers_known, corrupt_count, last_segment })
 }
@@ -134,7 +135,8 @@ fn segment_ids(dir: &Path) -> io::Result<Vec<u64>> {
 
 fn load_segment(dir: &Path, id: u64) -> io::Result<record::Segment> {
     let path = segment_path(dir, id);
-    let max_bytes = hyperverge_agent_core::limits::MAX_SEGMENT_BYTES + limits::MAX_RECORD_BYTES as u64;
+    let max_bytes =
+        hyperverge_agent_core::limits::MAX_SEGMENT_BYTES + limits::MAX_RECORD_BYTES as u64;
     let bytes: Bytes = crate::durable::read(&path, max_bytes * 2)?.unwrap_or_default().into();
     let segment = record::parse_segment(&bytes);
 

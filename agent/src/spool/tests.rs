@@ -137,7 +137,8 @@ async fn full_spool_drops_successes_first_and_respects_size_limit() {
     for number in 1..next_number {
         let batch = decode(spool.read(Lane::Backlog, number).await.expect("held"));
         gap_count += batch.missed.len();
-        kept_failures += batch.rows.iter().filter(|result| result.outcome == Outcome::Fail as i32).count();
+        kept_failures +=
+            batch.rows.iter().filter(|result| result.outcome == Outcome::Fail as i32).count();
     }
     assert!(gap_count > 0, "before that, successes became gap records");
     assert_eq!(kept_failures, sealed_failures);

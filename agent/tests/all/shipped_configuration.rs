@@ -31,7 +31,10 @@ fn packaged_config_equals_defaults() {
 
 #[test]
 fn commented_keys_are_valid_and_match_defaults() {
-    assert_eq!(layered::<Config>(Some(&uncomment_all_keys(PACKAGED_CONFIG)), &[]), Ok(Config::default()));
+    assert_eq!(
+        layered::<Config>(Some(&uncomment_all_keys(PACKAGED_CONFIG)), &[]),
+        Ok(Config::default())
+    );
 }
 
 #[test]
@@ -52,7 +55,8 @@ fn packaged_config_lists_every_key() {
             assert!(text.contains(&format!("\n{name} = ")), "no `{name}`");
             continue;
         };
-        let section_start = text.find(&format!("\n[{name}]\n")).unwrap_or_else(|| panic!("no [{name}]"));
+        let section_start =
+            text.find(&format!("\n[{name}]\n")).unwrap_or_else(|| panic!("no [{name}]"));
         let section = text[section_start + 2..].split("\n[").next().unwrap_or_default();
         for key in keys.keys() {
             assert!(section.contains(&format!("\n{key} = ")), "no `{key}` in [{name}]");

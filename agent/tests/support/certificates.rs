@@ -52,7 +52,10 @@ impl TestCa {
         (params.signed_by(&key, &self.0).expect("a certificate"), key)
     }
 
-    pub(crate) fn issue_der(&self, params: CertificateParams) -> (CertificateDer<'static>, KeyPair) {
+    pub(crate) fn issue_der(
+        &self,
+        params: CertificateParams,
+    ) -> (CertificateDer<'static>, KeyPair) {
         let (certificate, key) = self.issue(params);
         (certificate.der().clone(), key)
     }
@@ -70,7 +73,10 @@ pub(crate) fn leaf_params(names: &[&str]) -> CertificateParams {
 }
 
 /// Returns a TLS acceptor with a self-signed certificate, and that certificate in PEM format.
-pub(crate) fn self_signed_acceptor(mut params: CertificateParams, is_ca: bool) -> (TlsAcceptor, String) {
+pub(crate) fn self_signed_acceptor(
+    mut params: CertificateParams,
+    is_ca: bool,
+) -> (TlsAcceptor, String) {
     if is_ca {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     }

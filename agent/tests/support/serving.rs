@@ -85,7 +85,8 @@ pub(crate) async fn read_request(stream: &mut TcpStream) -> String {
         received.extend_from_slice(&buffer[..len]);
         let request = String::from_utf8_lossy(&received).into_owned();
         if let Some((head, body)) = request.split_once("\r\n\r\n") {
-            let content_length = header(head, "content-length").map_or(0, |value| value.parse().unwrap_or(0));
+            let content_length =
+                header(head, "content-length").map_or(0, |value| value.parse().unwrap_or(0));
             if body.len() >= content_length {
                 return request;
             }
@@ -128,7 +129,10 @@ pub(crate) struct FakeResolver(Mutex<BTreeMap<String, Vec<Vec<IpAddr>>>>);
 impl FakeResolver {
     pub(crate) fn from_entries(entries: &[(&str, &[&[&str]])]) -> Arc<Self> {
         let parse = |lists: &[&[&str]]| {
-            lists.iter().map(|list| list.iter().map(|address| address.parse().expect("address")).collect()).collect()
+            lists
+                .iter()
+                .map(|list| list.iter().map(|address| address.parse().expect("address")).collect())
+                .collect()
         };
         let table = entries.iter().map(|(name, lists)| ((*name).to_owned(), parse(lists)));
         Arc::new(Self(Mutex::new(table.collect())))
@@ -157,7 +161,10 @@ pub(crate) fn egress_policy(allow: &[&str]) -> EgressPolicy {
 
 /// Returns a context that allows loopback addresses and fails every DNS lookup.
 pub(crate) fn test_context() -> ProbeContext {
-    context_with(ProbeSettings { resolver: Some(FakeResolver::from_entries(&[])), ..loopback_settings() })
+    context_with(ProbeSettings {
+        resolver: Some(FakeResolver::from_entries(&[])),
+        ..loopback_settings()
+    })
 }
 
 pub(crate) fn loopback_settings() -> ProbeSettings {

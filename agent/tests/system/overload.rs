@@ -6,7 +6,7 @@
 use hyperverge_agent::assignments::store::SetAge;
 use hyperverge_agent::assignments::{VerifiedAssignment, VerifiedSet};
 use hyperverge_agent::clock;
-use hyperverge_agent::engine::{Engine, Input, EngineContext};
+use hyperverge_agent::engine::{Engine, EngineContext, Input};
 use hyperverge_agent::metrics::Metrics;
 use hyperverge_agent::probe::{CheckId, PreparedMonitor, ProbeContext, ProbeSettings};
 use hyperverge_agent::runner::Prober;
@@ -56,7 +56,10 @@ impl Prober for CpuBoundProber {
             std::hint::spin_loop();
         }
         let observation = prepared.run(&self.context, &check).await;
-        self.observations.lock().expect("the notes").push((check.monitor_name.to_owned(), observation.clone()));
+        self.observations
+            .lock()
+            .expect("the notes")
+            .push((check.monitor_name.to_owned(), observation.clone()));
         observation
     }
 }
@@ -156,10 +159,17 @@ impl OverloadRun {
         let engine = tokio::spawn(Engine::new(engine_context, prober.clone()).run(input_rx));
         let start_ms = 1_000_000_000_000;
         let boot_us = clock::boot_us();
-        let sample = Input::ClockSample { sent_us: boot_us, received_us: boot_us, control_ms: start_ms };
+        let sample =
+            Input::ClockSample { sent_us: boot_us, received_us: boot_us, control_ms: start_ms };
         input_tx.send(sample).await.expect("the engine");
         let lifetime = SetAge::new(1, boot_id, clock::boot_ms());
-        input_tx.send(Input::AssignmentSet(Arc::new(assignment_set(start_target(), start_ms)), lifetime)).await.expect("the engine");
+        input_tx
+            .send(Input::AssignmentSet(
+                Arc::new(assignment_set(start_target(), start_ms)),
+                lifetime,
+            ))
+            .await
+            .expect("the engine");
 
         let required_checks = CHECKS_PER_MONITOR * usize::try_from(MONITOR_COUNT).expect("small");
         let mut max_in_flight = 0;
@@ -199,7 +209,10 @@ impl OverloadRun {
         // Excess checks must wait in the queue, where they can still be shed, rather than being
         // started.
         let max_in_flight = self.max_in_flight;
-        assert!(max_in_flight < MONITOR_COUNT as i64 / 2, "{max_in_flight} checks were under way at once");
+        assert!(
+            max_in_flight < MONITOR_COUNT as i64 / 2,
+            "{max_in_flight} checks were under way at once"
+        );
     }
 
     /// Asserts that every due slot was either checked or reported as missed, exactly once.
@@ -223,7 +236,8 @@ impl OverloadRun {
         assert!(missed > 0, "nothing was shed, so there was no overload");
         assert_eq!(completed, self.observations.len(), "every check that was made has its row");
 
-        let complete_through_ms = self.batches.iter().filter_map(|batch| batch.complete_through_ms).max();
+        let complete_through_ms =
+            self.batches.iter().filter_map(|batch| batch.complete_through_ms).max();
         let elapsed_ms = complete_through_ms.expect("said") - self.start_ms;
         let due = (0..MONITOR_COUNT).flat_map(|monitor| {
             let last_slot = (elapsed_ms - anchor_offset_ms(monitor)).div_euclid(INTERVAL_MS);
@@ -231,7 +245,8 @@ impl OverloadRun {
         });
         let due: BTreeMap<_, _> = due.collect();
         let is_mismatch = |(slot, count): &(_, _)| due.get(slot) != Some(count);
-        let mismatches: Vec<_> = report_counts.iter().map(|(slot, count)| (*slot, *count)).filter(is_mismatch).collect();
+        let mismatches: Vec<_> =
+            report_counts.iter().map(|(slot, count)| (*slot, *count)).filter(is_mismatch).collect();
         assert!(mismatches.is_empty(), "made or missed more than once, or not due: {mismatches:?}");
         assert_eq!(completed + missed, due.len(), "made and missed, and due");
     }
@@ -240,7 +255,8 @@ impl OverloadRun {
         for (_, observation) in &self.observations {
             assert_eq!(observation.outcome, Outcome::Ok, "{observation:?}");
         }
-        let processing = self.observations.iter().filter_map(|(_, observation)| observation.phases.processing);
+        let processing =
+            self.observations.iter().filter_map(|(_, observation)| observation.phases.processing);
         let mut processing: Vec<_> = processing.collect();
         processing.sort();
         let median = processing[processing.len() / 2];

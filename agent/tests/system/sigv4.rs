@@ -1,6 +1,6 @@
 //! Tests AWS Signature Version 4 signing against curl's implementation.
 
-use crate::support::serving::{Server, check, assert_outcome, header, ok_response};
+use crate::support::serving::{Server, assert_outcome, check, header, ok_response};
 use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::{date, sigv4};

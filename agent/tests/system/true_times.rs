@@ -6,7 +6,8 @@
 
 use crate::support::certificates::TestCa;
 use crate::support::serving::{
-    FakeResolver, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, roots_with_pem,
+    FakeResolver, assert_failed, assert_outcome, check_id, context_with, loopback_settings,
+    monitor, roots_with_pem,
 };
 use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig, ResolverOpts};
 use hickory_resolver::proto::op::{Message, MessageType};
@@ -49,7 +50,10 @@ fn delay(time: Duration) {
 
 /// Starts a server thread that applies `delays` to each connection, and reports the actual timings
 /// on the returned channel.
-fn start_target(delays: PhaseTimes, tls: Option<Arc<ServerConfig>>) -> (SocketAddr, mpsc::Receiver<PhaseTimes>) {
+fn start_target(
+    delays: PhaseTimes,
+    tls: Option<Arc<ServerConfig>>,
+) -> (SocketAddr, mpsc::Receiver<PhaseTimes>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     enable_timestamps(&listener);
     let address = listener.local_addr().expect("bound");
@@ -82,8 +86,10 @@ fn send_response(delays: PhaseTimes, mut send: impl FnMut(&[u8])) -> (Instant, D
 
 fn serve_http(mut stream: TcpStream, delays: PhaseTimes) -> PhaseTimes {
     let mut request = [0; 4096];
-    let requested_at = TimestampedReader::new().receive(&stream, &mut request).expect("a request").arrived_at;
-    let (first_byte_at, transfer) = send_response(delays, |bytes| stream.write_all(bytes).expect("sent"));
+    let requested_at =
+        TimestampedReader::new().receive(&stream, &mut request).expect("a request").arrived_at;
+    let (first_byte_at, transfer) =
+        send_response(delays, |bytes| stream.write_all(bytes).expect("sent"));
     PhaseTimes { tls: Duration::ZERO, processing: first_byte_at - requested_at, transfer }
 }
 
@@ -167,7 +173,11 @@ fn is_within_tolerance(errors: &[f64], expected: Duration) -> bool {
     median(errors).abs() <= (as_millis(expected) * 0.02).max(1.0)
 }
 
-async fn measure(context: &ProbeContext, url: &str, actual_times: &mpsc::Receiver<PhaseTimes>) -> TimingErrors {
+async fn measure(
+    context: &ProbeContext,
+    url: &str,
+    actual_times: &mpsc::Receiver<PhaseTimes>,
+) -> TimingErrors {
     let check = PreparedMonitor::new(context, &monitor(url, json!({})));
     let mut errors = TimingErrors::default();
     for _ in 0..CHECK_COUNT {
@@ -177,12 +187,16 @@ async fn measure(context: &ProbeContext, url: &str, actual_times: &mpsc::Receive
         assert_outcome(&observation, Outcome::Ok, None);
 
         let actual = actual_times.recv().expect("the target is there");
-        let error = |phase: Option<Duration>, reference| as_millis(phase.unwrap_or_default()) - as_millis(reference);
+        let error = |phase: Option<Duration>, reference| {
+            as_millis(phase.unwrap_or_default()) - as_millis(reference)
+        };
         errors.connect.push(error(observation.phases.connect, Duration::ZERO));
         errors.tls.push(error(observation.phases.tls, actual.tls));
         errors.processing.push(error(observation.phases.processing, actual.processing));
         errors.transfer.push(error(observation.phases.transfer, actual.transfer));
-        errors.completion_delay.push(as_millis(elapsed) - as_millis(actual.tls + actual.processing + actual.transfer));
+        errors
+            .completion_delay
+            .push(as_millis(elapsed) - as_millis(actual.tls + actual.processing + actual.transfer));
     }
     errors
 }
@@ -219,7 +233,8 @@ async fn https_timings_are_accurate_under_load() {
     });
 
     let busy = tokio::spawn(keep_runtime_busy());
-    let errors = measure(&context, &format!("https://slow.test:{}/", address.port()), &actual_times).await;
+    let errors =
+        measure(&context, &format!("https://slow.test:{}/", address.port()), &actual_times).await;
     busy.abort();
 
     assert!(max_error(&errors.completion_delay) > 5.0, "the agent was not busy: {errors:?}");
@@ -268,9 +283,11 @@ async fn dns_timings_are_accurate_under_load() {
         ResolverConfig::from_name_servers(vec![server]),
         ResolverOpts::default(),
     );
-    let context = context_with(ProbeSettings { resolver: Some(Arc::new(resolver)), ..loopback_settings() });
+    let context =
+        context_with(ProbeSettings { resolver: Some(Arc::new(resolver)), ..loopback_settings() });
     let url = format!("http://late.test:{}/", address.port());
-    let check = PreparedMonitor::new(&context, &monitor(&url, json!({ "network": { "family": "ipv4" } })));
+    let check =
+        PreparedMonitor::new(&context, &monitor(&url, json!({ "network": { "family": "ipv4" } })));
 
     let busy = tokio::spawn(keep_runtime_busy());
     let mut errors = Vec::new();
@@ -334,7 +351,10 @@ async fn timely_response_succeeds_despite_stalled_runtime() {
     let (observation, response_time) = check_while_stalled(Duration::ZERO).await;
     assert!(response_time < Duration::from_secs(1), "{response_time:?}");
     assert_outcome(&observation, Outcome::Ok, None);
-    assert!(observation.phases.total() <= response_time + Duration::from_millis(1), "{observation:?}");
+    assert!(
+        observation.phases.total() <= response_time + Duration::from_millis(1),
+        "{observation:?}"
+    );
 }
 
 #[tokio::test]

@@ -4,9 +4,9 @@
 //! limited. API errors (RFC 9457) are returned as [`ClientError::Problem`], which lists any invalid
 //! fields.
 
-mod streaming;
 mod pages;
 mod retry;
+mod streaming;
 mod tokens;
 
 use anyhow::Context;
@@ -166,9 +166,13 @@ impl Client {
 
     /// Registers this client's user. The first user of an installation becomes its owner.
     pub async fn register(&self) -> Result<(), ClientError> {
-        let AuthMethod::Password(login, _) = &self.auth else { return Err(ClientError::NotSignedIn) };
+        let AuthMethod::Password(login, _) = &self.auth else {
+            return Err(ClientError::NotSignedIn);
+        };
         let body = credentials(login);
-        self.send_json::<IgnoredAny>(Method::POST, "/auth/register", Some(&body), None).await.map(drop)
+        self.send_json::<IgnoredAny>(Method::POST, "/auth/register", Some(&body), None)
+            .await
+            .map(drop)
     }
 
     /// Sends a GET request to `path`, relative to `/api/v1`.
@@ -252,7 +256,11 @@ impl Client {
     }
 
     /// Fetches a public page as text, using `password` if it is a protected status page.
-    pub async fn get_public_page(&self, path: &str, password: Option<&str>) -> Result<String, ClientError> {
+    pub async fn get_public_page(
+        &self,
+        path: &str,
+        password: Option<&str>,
+    ) -> Result<String, ClientError> {
         let mut request = self.http.get(format!("{}{path}", self.base_url));
         if password.is_some() {
             request = request.basic_auth("", password);
@@ -293,7 +301,9 @@ impl Client {
     async fn access_token(&self, expired: Option<&str>) -> Result<String, ClientError> {
         let (login, cached) = match &self.auth {
             AuthMethod::Password(login, cached) => (login, cached),
-            AuthMethod::StoredSession(file) => return self.stored_access_token(file, expired).await,
+            AuthMethod::StoredSession(file) => {
+                return self.stored_access_token(file, expired).await;
+            }
             AuthMethod::ApiToken(token) => return Ok(token.clone()),
         };
 
@@ -393,7 +403,11 @@ fn credentials(login: &Login) -> Value {
     json!(Credentials { email, password, code, cookie: false, setup_code: None })
 }
 
-fn parse_response<T: DeserializeOwned>(method: Method, path: &str, bytes: &[u8]) -> Result<T, ClientError> {
+fn parse_response<T: DeserializeOwned>(
+    method: Method,
+    path: &str,
+    bytes: &[u8],
+) -> Result<T, ClientError> {
     let bytes = if bytes.is_empty() { b"null".as_slice() } else { bytes };
     serde_json::from_slice(bytes).map_err(|error| ClientError::UnexpectedResponse {
         method,
@@ -403,7 +417,8 @@ fn parse_response<T: DeserializeOwned>(method: Method, path: &str, bytes: &[u8])
 }
 
 fn read_tokens(file: &TokenFile) -> Result<Tokens, ClientError> {
-    let to_error = |source| ClientError::TokenStorage { path: file.path().display().to_string(), source };
+    let to_error =
+        |source| ClientError::TokenStorage { path: file.path().display().to_string(), source };
     file.load().map_err(to_error)?.ok_or(ClientError::NotSignedIn)
 }
 
@@ -419,7 +434,8 @@ fn save_tokens(
         access_token: token_pair.access_token.clone(),
         refresh_token: token_pair.refresh_token.clone(),
     };
-    let to_error = |source| ClientError::TokenStorage { path: file.path().display().to_string(), source };
+    let to_error =
+        |source| ClientError::TokenStorage { path: file.path().display().to_string(), source };
     file.save(&tokens).map_err(to_error)
 }
 

@@ -37,7 +37,9 @@ impl<'a> Paginator<'a> {
     /// returns fewer.
     pub(crate) async fn fetch_up_to(mut self, limit: usize) -> Result<Page<Value>, ClientError> {
         let mut items = Vec::new();
-        while let Some(page) = self.next_page_with_limit::<Page<Value>, _>(limit - items.len()).await? {
+        while let Some(page) =
+            self.next_page_with_limit::<Page<Value>, _>(limit - items.len()).await?
+        {
             items.extend(page);
             if items.len() >= limit {
                 break;
@@ -46,7 +48,10 @@ impl<'a> Paginator<'a> {
         Ok(Page { items, next_cursor: self.cursor })
     }
 
-    async fn next_page_with_limit<L, T>(&mut self, limit: usize) -> Result<Option<Vec<T>>, ClientError>
+    async fn next_page_with_limit<L, T>(
+        &mut self,
+        limit: usize,
+    ) -> Result<Option<Vec<T>>, ClientError>
     where
         L: DeserializeOwned + Into<Page<T>>,
     {
@@ -54,7 +59,8 @@ impl<'a> Paginator<'a> {
             return Ok(None);
         }
 
-        let cursor = self.cursor.as_deref().map(|cursor| format!("&cursor={}", encode_query_value(cursor)));
+        let cursor =
+            self.cursor.as_deref().map(|cursor| format!("&cursor={}", encode_query_value(cursor)));
         let separator = if self.path.contains('?') { '&' } else { '?' };
         let path = format!("{}{separator}limit={limit}{}", self.path, cursor.unwrap_or_default());
         let Page { items, next_cursor } = self.client.get::<L>(&path).await?.into();

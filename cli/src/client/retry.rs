@@ -26,11 +26,16 @@ impl RetryPolicy {
 }
 
 /// Sends a request, retrying after the `Retry-After` delay if the response is HTTP 429.
-pub(super) async fn send(request: RequestBuilder, policy: RetryPolicy) -> reqwest::Result<Response> {
+pub(super) async fn send(
+    request: RequestBuilder,
+    policy: RetryPolicy,
+) -> reqwest::Result<Response> {
     let mut waited = Duration::ZERO;
     while let Some(attempt) = request.try_clone() {
         let response = attempt.send().await?;
-        let is_within_limits = |delay: &Duration| *delay <= policy.max_delay && waited + *delay <= policy.max_total_delay;
+        let is_within_limits = |delay: &Duration| {
+            *delay <= policy.max_delay && waited + *delay <= policy.max_total_delay
+        };
         let Some(delay) = retry_delay(&response).filter(is_within_limits) else {
             return Ok(response);
         };
@@ -56,7 +61,11 @@ mod tests {
 
     /// Sends a request to a server that rejects the first `rejections` attempts. Returns the final
     /// status and the number of attempts.
-    async fn send_to_mock_server(status: u16, retry_after: &'static str, rejections: usize) -> (u16, usize) {
+    async fn send_to_mock_server(
+        status: u16,
+        retry_after: &'static str,
+        rejections: usize,
+    ) -> (u16, usize) {
         rustls::crypto::ring::default_provider().install_default().ok();
         let requests = Arc::new(AtomicUsize::new(0));
         let counter = requests.clone();

@@ -30,7 +30,9 @@ impl Client {
         let status = response.status();
         let mut buffer = Vec::new();
         let mut last = Value::Null;
-        while let Some(chunk) = response.chunk().await.map_err(|source| self.unreachable_error(source))? {
+        while let Some(chunk) =
+            response.chunk().await.map_err(|source| self.unreachable_error(source))?
+        {
             buffer.extend_from_slice(&chunk);
             while status.is_success()
                 && let Some(end) = buffer.iter().position(|byte| *byte == b'\n')
@@ -58,7 +60,8 @@ impl Client {
         token: &str,
         retry_policy: RetryPolicy,
     ) -> Result<Response, ClientError> {
-        let request = self.http.post(format!("{}{path}", self.base_url)).json(body).bearer_auth(token);
+        let request =
+            self.http.post(format!("{}{path}", self.base_url)).json(body).bearer_auth(token);
         let request = request.header(ACCEPT, "application/x-ndjson").timeout(STREAMING_TIMEOUT);
         retry::send(request, retry_policy).await.map_err(|source| self.unreachable_error(source))
     }

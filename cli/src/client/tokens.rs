@@ -107,7 +107,10 @@ mod tests {
         tokens.access_token = "b".into();
         file.save(&tokens).expect("saved again");
         let loaded = file.load().expect("no error").expect("signed in");
-        assert_eq!((loaded.access_token.as_str(), loaded.url.as_str()), ("b", "http://127.0.0.1:1"));
+        assert_eq!(
+            (loaded.access_token.as_str(), loaded.url.as_str()),
+            ("b", "http://127.0.0.1:1")
+        );
         let mode = std::fs::metadata(file.path()).expect("a file").permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
         assert!(!format!("{loaded:?}").contains("ann"));

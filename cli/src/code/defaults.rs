@@ -28,7 +28,9 @@ impl Defaults {
     pub(super) fn add(&mut self, entry: &Value) -> Result<()> {
         let sections = entry.as_object().into_iter().flatten();
         for (name, section) in sections.filter(|(name, _)| *name != "kind") {
-            let Some(kind) = Kind::from_name(name) else { bail!("`{name}` {}", Kind::unknown_kind_message()) };
+            let Some(kind) = Kind::from_name(name) else {
+                bail!("`{name}` {}", Kind::unknown_kind_message())
+            };
             let Value::Object(mut fields) = section.clone() else {
                 bail!("`{name}` must have fields and values, such as `interval: 30s`");
             };
@@ -53,11 +55,14 @@ impl Defaults {
 /// Recursively fills in missing `fields` from `defaults`. An explicit null opts out of a default.
 fn merge_defaults(fields: &mut Map<String, Value>, defaults: &Map<String, Value>) {
     for (name, default) in defaults {
-        let is_atomic = ONE_OF_FIELDS.contains(&name.as_str()) || FREE_FORM_FIELDS.contains(&name.as_str());
+        let is_atomic =
+            ONE_OF_FIELDS.contains(&name.as_str()) || FREE_FORM_FIELDS.contains(&name.as_str());
         match (fields.get_mut(name), default) {
             (None, _) => _ = fields.insert(name.clone(), default.clone()),
             (Some(Value::Null), _) => _ = fields.remove(name),
-            (Some(Value::Object(nested)), Value::Object(default)) if !is_atomic => merge_defaults(nested, default),
+            (Some(Value::Object(nested)), Value::Object(default)) if !is_atomic => {
+                merge_defaults(nested, default)
+            }
             (Some(_), _) => {}
         }
     }

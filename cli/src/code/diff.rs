@@ -31,20 +31,28 @@ pub(super) fn print(result: &ApplyResult, resources: &[Resource]) {
 
 /// Formats the diff. If any resource is rejected, nothing is applied, so only the rejected
 /// resources are listed.
-pub(super) fn format_lines<'a>(result: &ApplyResult, resources: &'a [Resource]) -> Vec<DiffLine<'a>> {
+pub(super) fn format_lines<'a>(
+    result: &ApplyResult,
+    resources: &'a [Resource],
+) -> Vec<DiffLine<'a>> {
     let rejected_count = count_action(result, ApplyAction::Refused);
-    let is_listed = |item: &&AppliedChange| rejected_count == 0 || item.action.is(ApplyAction::Refused);
+    let is_listed =
+        |item: &&AppliedChange| rejected_count == 0 || item.action.is(ApplyAction::Refused);
     let plain_line = |text| DiffLine { text, ..DiffLine::default() };
 
     let mut lines = Vec::new();
     for item in result.items.iter().filter(is_listed) {
-        let (_, sign, colour) =
-            ACTION_STYLES.iter().find(|(action, _, _)| item.action.is(*action)).unwrap_or(&ACTION_STYLES[1]);
+        let (_, sign, colour) = ACTION_STYLES
+            .iter()
+            .find(|(action, _, _)| item.action.is(*action))
+            .unwrap_or(&ACTION_STYLES[1]);
         let resource = item.index.and_then(|index| resources.get(index));
         let location = resource.map_or("", |resource| &resource.location);
         let text = format!("{sign} {} {}", item.kind, item.name);
         lines.push(DiffLine { text, location, colour: Some(colour) });
-        lines.extend(format_details(item, resource).iter().map(|text| plain_line(format!("    {text}"))));
+        lines.extend(
+            format_details(item, resource).iter().map(|text| plain_line(format!("    {text}"))),
+        );
     }
 
     lines.push(plain_line(match summarise(result) {
@@ -90,7 +98,9 @@ fn count_action(result: &ApplyResult, action: ApplyAction) -> usize {
 
 /// Summarises the changes, for example as `2 created, 1 changed`.
 pub(super) fn summarise(result: &ApplyResult) -> String {
-    let counts = ACTION_STYLES.iter().map(|(action, _, _)| (count_action(result, *action), OpenEnum::Known(action)));
+    let counts = ACTION_STYLES
+        .iter()
+        .map(|(action, _, _)| (count_action(result, *action), OpenEnum::Known(action)));
     counts
         .filter(|(count, _)| *count > 0)
         .map(|(count, action)| format!("{count} {action}"))

@@ -52,7 +52,10 @@ pub(crate) async fn run(options: Options) -> Result<()> {
 }
 
 /// Fetches all resources of the given kind from the API.
-pub(super) async fn fetch_resources(client: &Client, kind: Kind) -> Result<Vec<Value>, ClientError> {
+pub(super) async fn fetch_resources(
+    client: &Client,
+    kind: Kind,
+) -> Result<Vec<Value>, ClientError> {
     let is_newer_kind = matches!(kind, Kind::Secret | Kind::Objective | Kind::ReportSchedule);
     match Paginator::new(client, kind.api_path()).fetch_all_json().await {
         // Older control planes don't support these kinds.
@@ -72,7 +75,11 @@ fn write_files(dir: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
             stem.pop();
         }
         let stem = if stem.is_empty() { "-".to_owned() } else { stem };
-        files.entry(stem.to_lowercase()).or_insert((stem, Vec::new())).1.push(to_yaml_document(kind, item));
+        files
+            .entry(stem.to_lowercase())
+            .or_insert((stem, Vec::new()))
+            .1
+            .push(to_yaml_document(kind, item));
     }
 
     let mut stale_files = existing_export_files(dir);
@@ -88,7 +95,10 @@ fn write_files(dir: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
     // hand.
     for file in stale_files {
         let advice = "delete it, or `apply` creates its resources again";
-        print::stderr_line(&format!("Warning: {} is not part of this export; {advice}", file.display()));
+        print::stderr_line(&format!(
+            "Warning: {} is not part of this export; {advice}",
+            file.display()
+        ));
     }
     Ok(())
 }
@@ -120,7 +130,8 @@ pub(super) fn to_yaml_document(kind: Kind, mut item: Value) -> String {
     rename_field(&mut item, "kind", "type");
     item["kind"] = kind.name().into();
     let Value::Object(mut rest) = item else { return String::new() };
-    let leading: Vec<_> = LEADING_FIELDS.iter().filter_map(|name| rest.remove_entry(*name)).collect();
+    let leading: Vec<_> =
+        LEADING_FIELDS.iter().filter_map(|name| rest.remove_entry(*name)).collect();
     leading.into_iter().chain(rest).map(|(name, value)| to_yaml(&json!({ name: value }))).collect()
 }
 

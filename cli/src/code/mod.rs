@@ -96,7 +96,11 @@ pub(crate) async fn diff(DiffOptions { files, allow_unset }: DiffOptions) -> Res
         (plan, outcome)
     };
     plan.report(&outcome, files.output)?;
-    Ok(if outcome.result.items.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_HAS_CHANGES) })
+    Ok(if outcome.result.items.is_empty() {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::from(EXIT_HAS_CHANGES)
+    })
 }
 
 /// Applies the files, first showing the changes and asking for confirmation unless `--yes` is set.

@@ -3,7 +3,7 @@
 use super::read::{self, Resource};
 use super::{PlanArgs, diff, rules, source};
 use crate::client::{Client, ClientError};
-use crate::session::{Output, validation_error, decode_response};
+use crate::session::{Output, decode_response, validation_error};
 use anyhow::Result;
 use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
 use hyperverge_protocol::problem::FieldProblem;
@@ -55,7 +55,9 @@ impl Plan {
         let resources = self.resources.iter().map(|resource| resource.fields.clone()).collect();
         let request = ApplyRequest { resources, dry_run, ..self.options.clone() };
         let response = match client.post("apply", &request).await {
-            Err(ClientError::Problem { errors, .. }) if errors.iter().any(is_unsupported_option) => {
+            Err(ClientError::Problem { errors, .. })
+                if errors.iter().any(is_unsupported_option) =>
+            {
                 let request = ApplyRequest {
                     take_over: None,
                     paths: Vec::new(),
@@ -76,17 +78,23 @@ impl Plan {
         }
 
         let mut errors = Vec::new();
-        for item in outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
+        for item in outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused))
+        {
             let resource = item.index.and_then(|index| self.resources.get(index));
-            errors.extend(item.errors.iter().map(|error| with_location(resource, &item.name, error)));
+            errors
+                .extend(item.errors.iter().map(|error| with_location(resource, &item.name, error)));
         }
 
         let detail = if outcome.result.truncated {
-"nothing was applied; correct these fields, and run it again to see further errors"
-} else {
-"nothing was applied; correct these fields"
-};
-        if errors.is_empty() { Ok(()) } else { Err(validation_error("Refused", detail, errors).into()) }
+            "nothing was applied; correct these fields, and run it again to see further errors"
+        } else {
+            "nothing was applied; correct these fields"
+        };
+        if errors.is_empty() {
+            Ok(())
+        } else {
+            Err(validation_error("Refused", detail, errors).into())
+        }
     }
 }
 
@@ -97,7 +105,11 @@ fn is_unsupported_option(problem: &FieldProblem) -> bool {
 }
 
 /// Prefixes a validation error with the resource's file, line and name.
-pub(super) fn with_location(resource: Option<&Resource>, name: &str, error: &FieldProblem) -> FieldProblem {
+pub(super) fn with_location(
+    resource: Option<&Resource>,
+    name: &str,
+    error: &FieldProblem,
+) -> FieldProblem {
     let location = resource.map(|resource| format!("{}: ", resource.location)).unwrap_or_default();
     // Avoid `FieldProblem::new`, which would redact the location because it doesn't look like a
     // field name.

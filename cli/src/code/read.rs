@@ -5,8 +5,8 @@ use super::kind::Kind;
 use super::{parse, source};
 use crate::malformed::MalformedFileError;
 use anyhow::{Context, Result, bail};
-use hyperverge_import::variables::{self, Environment, UnsetVariable};
 use hyperverge_import::format_yaml_error;
+use hyperverge_import::variables::{self, Environment, UnsetVariable};
 use serde_json::Value;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::io::Read;
@@ -28,17 +28,25 @@ pub(crate) struct Resource {
 
 /// Reads all resources in the given files and directories, ordered by file name.
 pub(crate) fn load_resources(paths: &[PathBuf]) -> Result<Vec<Resource>> {
-    load_with_environment(paths, &|name| std::env::var(name).ok())?.into_iter().map(reject_unset_variables).collect()
+    load_with_environment(paths, &|name| std::env::var(name).ok())?
+        .into_iter()
+        .map(reject_unset_variables)
+        .collect()
 }
 
 /// Resolves `new_resources` as if `apply` had read them from `dir`, and returns them along with the
 /// secrets defined there.
-pub(crate) fn resolve_in_dir(dir: Option<&Path>, new_resources: Vec<Resource>) -> Result<Vec<Resource>> {
+pub(crate) fn resolve_in_dir(
+    dir: Option<&Path>,
+    new_resources: Vec<Resource>,
+) -> Result<Vec<Resource>> {
     let environment: Environment<'_> = &|name| std::env::var(name).ok();
     let defaults = dir.map_or(Ok(Defaults::default()), |path| load_defaults(path, path))?;
     let existing_dirs = Vec::from_iter(dir.filter(|path| path.is_dir()).map(Path::to_owned));
     let mut resources = load_with_environment(&existing_dirs, environment)?;
-    resources.retain(|(resource, unset)| Kind::from_resource(&resource.fields) == Some(Kind::Secret) && unset.is_empty());
+    resources.retain(|(resource, unset)| {
+        Kind::from_resource(&resource.fields) == Some(Kind::Secret) && unset.is_empty()
+    });
     for resource in new_resources {
         resources.push(resolve_resource(resource, &defaults, environment)?);
     }
@@ -50,7 +58,9 @@ pub(crate) fn resolve_in_dir(dir: Option<&Path>, new_resources: Vec<Resource>) -
 pub(super) fn reject_empty_files(paths: &[PathBuf]) -> Result<()> {
     let mut files = Vec::new();
     paths.iter().try_for_each(|path| collect_files(path, &mut files, MAX_FILES))?;
-    let is_empty = |file: &&PathBuf| file.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0);
+    let is_empty = |file: &&PathBuf| {
+        file.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0)
+    };
     match files.iter().find(is_empty) {
         Some(file) => {
             let rule = "is empty, as after a command that failed, and --prune would delete what it had. Write it again, or delete it";
@@ -75,8 +85,8 @@ fn resolve_resource(
     environment: Environment<'_>,
 ) -> Result<(Resource, Vec<UnsetVariable>)> {
     defaults.apply_to(&mut fields);
-    let unset =
-        variables::expand(&mut fields, environment).map_err(|error| MalformedFileError::new(&location, error))?;
+    let unset = variables::expand(&mut fields, environment)
+        .map_err(|error| MalformedFileError::new(&location, error))?;
     if let Some(kind) = Kind::from_resource(&fields) {
         fields["kind"] = kind.name().into();
     }
@@ -85,7 +95,9 @@ fn resolve_resource(
 
 /// Reads all resources, allowing unset variables. Empty variables count as unset, because CI leaves
 /// secrets empty in pull requests.
-pub(super) fn load_allowing_unset(paths: &[PathBuf]) -> Result<Vec<(Resource, Vec<UnsetVariable>)>> {
+pub(super) fn load_allowing_unset(
+    paths: &[PathBuf],
+) -> Result<Vec<(Resource, Vec<UnsetVariable>)>> {
     load_with_environment(paths, &|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
 }
 
@@ -105,9 +117,9 @@ pub(super) fn load_with_environment(
             let dir = if file == Path::new("-") { None } else { file.parent() };
             let defaults = match defaults_by_dir.entry(dir.map(Path::to_owned)) {
                 Entry::Occupied(occupied) => occupied.into_mut(),
-                Entry::Vacant(vacant) => {
-                    vacant.insert(dir.map_or(Ok(Defaults::default()), |parent| load_defaults(parent, path))?)
-                }
+                Entry::Vacant(vacant) => vacant.insert(
+                    dir.map_or(Ok(Defaults::default()), |parent| load_defaults(parent, path))?,
+                ),
             };
 
             for Resource { location, fields } in entries {
@@ -115,10 +127,15 @@ pub(super) fn load_with_environment(
                     if defaults::FILE_NAMES.iter().any(|name| file.ends_with(name)) {
                         continue;
                     }
-                    let rule = format!("defaults must be in a file named {}", defaults::FILE_NAMES[0]);
+                    let rule =
+                        format!("defaults must be in a file named {}", defaults::FILE_NAMES[0]);
                     bail!(MalformedFileError::new(location, rule));
                 }
-                resources.push(resolve_resource(Resource { location, fields }, defaults, environment)?);
+                resources.push(resolve_resource(
+                    Resource { location, fields },
+                    defaults,
+                    environment,
+                )?);
             }
         }
     }
@@ -157,17 +174,23 @@ fn collect_files(path: &Path, files: &mut Vec<PathBuf>, max_files: usize) -> Res
 /// `input_path`.
 fn load_defaults(dir: &Path, input_path: &Path) -> Result<Defaults> {
     let base = if input_path.is_dir() { input_path } else { dir };
-    let absolute_base = Path::new(".").join(base).canonicalize().unwrap_or_else(|_| base.to_owned());
+    let absolute_base =
+        Path::new(".").join(base).canonicalize().unwrap_or_else(|_| base.to_owned());
     let cwd = std::env::current_dir().ok().filter(|cwd| absolute_base.starts_with(cwd));
-    let search_root = source::repository_root(&absolute_base).or(cwd).unwrap_or_else(|| absolute_base.clone());
+    let search_root =
+        source::repository_root(&absolute_base).or(cwd).unwrap_or_else(|| absolute_base.clone());
     let dir = absolute_base.join(dir.strip_prefix(base).unwrap_or(Path::new("")));
-    let ancestors: Vec<&Path> = dir.ancestors().take_while(|ancestor| ancestor.starts_with(&search_root)).collect();
-    let files = ancestors.iter().rev().flat_map(|dir| defaults::FILE_NAMES.map(|name| dir.join(name)));
+    let ancestors: Vec<&Path> =
+        dir.ancestors().take_while(|ancestor| ancestor.starts_with(&search_root)).collect();
+    let files =
+        ancestors.iter().rev().flat_map(|dir| defaults::FILE_NAMES.map(|name| dir.join(name)));
 
     let mut merged = Defaults::default();
     for file in files.filter(|file| file.is_file()) {
         for entry in read_file(&file)?.into_iter().filter(|entry| is_defaults(&entry.fields)) {
-            merged.add(&entry.fields).map_err(|error| MalformedFileError::new(&entry.location, error))?;
+            merged
+                .add(&entry.fields)
+                .map_err(|error| MalformedFileError::new(&entry.location, error))?;
         }
     }
     Ok(merged)
@@ -179,13 +202,15 @@ fn read_file(path: &Path) -> Result<Vec<Resource>> {
     let mut bytes = Vec::new();
     let bytes_read = match name.as_str() {
         "-" => std::io::stdin().take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes),
-        _ => std::fs::File::open(path).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)),
+        _ => std::fs::File::open(path)
+            .and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)),
     };
     if bytes_read.with_context(|| format!("reading {name}"))? as u64 > MAX_FILE_BYTES {
         bail!(MalformedFileError::new(name, format!("must be at most {MAX_FILE_BYTES} bytes")));
     }
 
-    let text = String::from_utf8(bytes).map_err(|_| MalformedFileError::new(&name, "must be UTF-8"))?;
+    let text =
+        String::from_utf8(bytes).map_err(|_| MalformedFileError::new(&name, "must be UTF-8"))?;
     let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
     let to_resource = |(line, fields): (u64, Value)| {
         let location = format!("{name}:{line}");
@@ -197,7 +222,8 @@ fn read_file(path: &Path) -> Result<Vec<Resource>> {
     };
 
     let entries = parse::parse_entries(text).map_err(|error| {
-        let line = error.location().map(|position| format!(":{}", position.line())).unwrap_or_default();
+        let line =
+            error.location().map(|position| format!(":{}", position.line())).unwrap_or_default();
         MalformedFileError::new(format!("{name}{line}"), format_yaml_error(&error))
     })?;
     entries.into_iter().map(to_resource).collect()

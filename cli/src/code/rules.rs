@@ -4,7 +4,7 @@ use super::kind::{Kind, rename_field};
 use super::read::Resource;
 use crate::print;
 use hyperverge_api_types::{
-    NewChannel, NewMaintenanceWindow, NewNamedSecret, StatusPageGroup, StatusPageComponent,
+    NewChannel, NewMaintenanceWindow, NewNamedSecret, StatusPageComponent, StatusPageGroup,
 };
 use hyperverge_control_core::notification::escalation::validate_reminder_interval;
 use hyperverge_control_core::notification::repeat::Recurrence;
@@ -13,7 +13,8 @@ use hyperverge_control_core::notification::suppression::{Matchers, Suppression, 
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, validate_time_zone};
 use hyperverge_control_core::secrets::named;
 use hyperverge_control_core::status_page::{
-    Appearance, ComponentGroup, MaintenanceNotice, PageLink, Component, PasswordChange, PublicRegion, StatusPage,
+    Appearance, Component, ComponentGroup, MaintenanceNotice, PageLink, PasswordChange,
+    PublicRegion, StatusPage,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
@@ -68,8 +69,9 @@ pub(super) struct NewStatusPage {
 pub(super) fn print_warnings(Resource { location, fields }: &Resource) {
     let has_schema = || fields.to_string().contains("\"schema\"");
     if Kind::from_resource(fields) == Some(Kind::Monitor) && has_schema() {
-        let draft =
-            to_api_document(Kind::Monitor, fields).ok().and_then(|body| body.draft::<MonitorSpec>().ok());
+        let draft = to_api_document(Kind::Monitor, fields)
+            .ok()
+            .and_then(|body| body.draft::<MonitorSpec>().ok());
         for warning in draft.iter().flat_map(|draft| draft.value.warnings()) {
             print::stderr_line(&format!("Warning: {location}: {warning}"));
         }
@@ -90,14 +92,18 @@ fn to_api_document(kind: Kind, resource: &Value) -> Result<Document, FieldProble
 pub(super) fn validate_resource(kind: Kind, resource: &Value) -> ValidationErrors {
     let mut document = match to_api_document(kind, resource) {
         Ok(document) => document,
-        Err(problem) => return ValidationErrors { structural: vec![problem.clone()], all: vec![problem] },
+        Err(problem) => {
+            return ValidationErrors { structural: vec![problem.clone()], all: vec![problem] };
+        }
     };
     match kind {
         Kind::Secret => parse_and_validate(document, validate_secret),
         Kind::Channel => parse_and_validate(document, validate_channel),
         Kind::Monitor => {
             normalise(&mut document);
-            parse_and_validate(document, |spec: MonitorSpec| named::validate_monitor(&spec, None, Vec::new()))
+            parse_and_validate(document, |spec: MonitorSpec| {
+                named::validate_monitor(&spec, None, Vec::new())
+            })
         }
         Kind::Route => parse_and_validate(document, validate_route),
         Kind::MaintenanceWindow => parse_and_validate(document, validate_window),
@@ -107,12 +113,17 @@ pub(super) fn validate_resource(kind: Kind, resource: &Value) -> ValidationError
     }
 }
 
-fn parse_and_validate<T: DeserializeOwned>(document: Document, validate: fn(T) -> Vec<FieldProblem>) -> ValidationErrors {
+fn parse_and_validate<T: DeserializeOwned>(
+    document: Document,
+    validate: fn(T) -> Vec<FieldProblem>,
+) -> ValidationErrors {
     let (mut structural, mut violations) = match document.draft() {
         Ok(draft) => (draft.problems, validate(draft.value)),
         Err(problems) => (problems, Vec::new()),
     };
-    for problem in structural.iter_mut().chain(&mut violations).filter(|problem| problem.field == "kind") {
+    for problem in
+        structural.iter_mut().chain(&mut violations).filter(|problem| problem.field == "kind")
+    {
         "type".clone_into(&mut problem.field);
     }
     ValidationErrors { all: merge_problems(structural.clone(), violations), structural }
@@ -186,6 +197,8 @@ fn validate_page(page: NewStatusPage) -> Vec<FieldProblem> {
     };
 
     let mut problems = merge_problems(validate_name(page.name), status_page.validate());
-    problems.extend(PasswordChange::from_request(page.password.as_deref(), page.remove_password, true).err());
+    problems.extend(
+        PasswordChange::from_request(page.password.as_deref(), page.remove_password, true).err(),
+    );
     problems
 }

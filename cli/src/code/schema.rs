@@ -3,7 +3,7 @@
 
 use super::defaults;
 use super::kind::{Kind, rename_field};
-use super::spellings::{lenient_pattern, enum_alternatives, relax_schema};
+use super::spellings::{enum_alternatives, lenient_pattern, relax_schema};
 use crate::print;
 use anyhow::{Context, Result};
 use serde_json::{Map, Value, json};
@@ -33,7 +33,8 @@ fn schema_and_section_names(kind: Kind) -> (&'static str, &'static str) {
 }
 
 pub(super) fn build_schema() -> Option<Value> {
-    let document: Value = serde_json::from_str(&OPENAPI.replace(REF_PREFIXES.0, REF_PREFIXES.1)).ok()?;
+    let document: Value =
+        serde_json::from_str(&OPENAPI.replace(REF_PREFIXES.0, REF_PREFIXES.1)).ok()?;
     let api_schemas = document["components"]["schemas"].as_object()?;
     let reference = |name: &str| json!({ "$ref": format!("{}{name}", REF_PREFIXES.1) });
     let if_kind = |kind: &str, then: Value| {
@@ -95,7 +96,9 @@ fn to_file_schema(kind: Kind, mut request: Value) -> Option<Value> {
 
     let ignored = json!({ "description": "Ignored in files.", "doNotSuggest": true });
     fields.as_object_mut()?.entry("source").or_insert(Value::Null);
-    for (_, field) in fields.as_object_mut()?.iter_mut().filter(|property| kind.is_read_only(property.0)) {
+    for (_, field) in
+        fields.as_object_mut()?.iter_mut().filter(|property| kind.is_read_only(property.0))
+    {
         *field = ignored.clone();
     }
     Some(request)
@@ -118,7 +121,11 @@ fn add_alternative_forms(definitions: &mut Map<String, Value>) -> Option<()> {
 }
 
 /// Copies every schema that `schema` references, directly or transitively, into `definitions`.
-fn collect_references(schema: &Value, api_schemas: &Map<String, Value>, definitions: &mut Map<String, Value>) {
+fn collect_references(
+    schema: &Value,
+    api_schemas: &Map<String, Value>,
+    definitions: &mut Map<String, Value>,
+) {
     let children: Vec<&Value> = match schema {
         Value::Object(fields) => fields.values().collect(),
         Value::Array(items) => items.iter().collect(),

@@ -13,7 +13,8 @@ const MAX_TOTAL_PATH_BYTES: usize = 8_192;
 
 pub(super) fn default_name(paths: &[PathBuf]) -> Result<String> {
     let name = first_repository(paths).and_then(|root| {
-        let remote = Remote::from_repository(&root).and_then(|remote| remote.name().map(str::to_owned));
+        let remote =
+            Remote::from_repository(&root).and_then(|remote| remote.name().map(str::to_owned));
         remote.or_else(|| Some(root.file_name()?.to_string_lossy().into_owned()))
     });
     name.context("these files are not in a Git repository; name their source with --source NAME")
@@ -45,7 +46,9 @@ pub(super) fn relative_paths(inputs: &[PathBuf]) -> Vec<String> {
         inputs.iter().map(to_relative).collect::<Option<_>>().unwrap_or_default();
 
     let path_len = |path: &PathBuf| path.to_string_lossy().len().max(1);
-    while paths.len() > MAX_PATHS || paths.iter().map(path_len).sum::<usize>() > MAX_TOTAL_PATH_BYTES {
+    while paths.len() > MAX_PATHS
+        || paths.iter().map(path_len).sum::<usize>() > MAX_TOTAL_PATH_BYTES
+    {
         paths = paths.iter().map(|path| path.parent().unwrap_or(path).to_owned()).collect();
     }
 

@@ -36,6 +36,7 @@ impl Command {
 }
 
 fn print_table(sources: &Page<Source>) {
-    let rows: Vec<_> = sources.items.iter().map(|source| row![source.name, source.resources]).collect();
+    let rows: Vec<_> =
+        sources.items.iter().map(|source| row![source.name, source.resources]).collect();
     print::table(&["NAME", "RESOURCES"], &rows);
 }

@@ -40,8 +40,9 @@ pub(super) fn relax_schema(schema: &mut Value) {
 
 fn relax_type(schema: &mut Map<String, Value>) {
     let Some(types) = schema.get("type") else { return };
-    let allows_type =
-        |name: &str| types == name || types.as_array().is_some_and(|list| list.contains(&name.into()));
+    let allows_type = |name: &str| {
+        types == name || types.as_array().is_some_and(|list| list.contains(&name.into()))
+    };
     let (types, pattern) = if allows_type("array") {
         (json!(["array", "string", "number", "null"]), None)
     } else if allows_type("object") {
@@ -58,13 +59,16 @@ fn relax_type(schema: &mut Map<String, Value>) {
 
     schema.retain(|keyword, _| !STRING_CONSTRAINTS.contains(&keyword.as_str()));
     schema.insert("type".to_owned(), types);
-    schema.extend(pattern.map(|regex| ("pattern".to_owned(), format!("{regex}|{VARIABLE_PATTERN}").into())));
+    schema.extend(
+        pattern.map(|regex| ("pattern".to_owned(), format!("{regex}|{VARIABLE_PATTERN}").into())),
+    );
 }
 
 /// Returns the `anyOf` alternatives for an enum. Editors suggest only the canonical values, but
 /// accept the other forms.
 pub(super) fn enum_alternatives(variants: &[&str]) -> Value {
-    let mut non_string_forms: Vec<Value> = variants.iter().filter_map(|variant| variant.parse().ok()).collect();
+    let mut non_string_forms: Vec<Value> =
+        variants.iter().filter_map(|variant| variant.parse().ok()).collect();
     non_string_forms.push(Value::Null);
     let pattern = format!("{}|{VARIABLE_PATTERN}", lenient_pattern(variants));
     json!([

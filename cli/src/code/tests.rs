@@ -7,11 +7,17 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, json};
 
 fn test_environment(name: &str) -> Option<String> {
-    [("TOKEN", "a${B}"), ("EMPTY", "")].iter().find(|entry| entry.0 == name).map(|entry| entry.1.to_owned())
+    [("TOKEN", "a${B}"), ("EMPTY", "")]
+        .iter()
+        .find(|entry| entry.0 == name)
+        .map(|entry| entry.1.to_owned())
 }
 
 /// Writes `files` to a temporary repository, and loads the resources at `input_path`.
-fn load_files(files: &[(&str, &str)], input_path: &str) -> Result<Vec<(Resource, Vec<UnsetVariable>)>> {
+fn load_files(
+    files: &[(&str, &str)],
+    input_path: &str,
+) -> Result<Vec<(Resource, Vec<UnsetVariable>)>> {
     let root = tempfile::tempdir()?;
     for (name, text) in files.iter().chain(&[(".git/config", "")]) {
         let path = root.path().join(name);
@@ -22,7 +28,10 @@ fn load_files(files: &[(&str, &str)], input_path: &str) -> Result<Vec<(Resource,
 }
 
 fn load_yaml(text: &str) -> Result<Vec<Value>> {
-    Ok(load_files(&[("a.yaml", text)], "")?.into_iter().map(|(resource, _)| resource.fields).collect())
+    Ok(load_files(&[("a.yaml", text)], "")?
+        .into_iter()
+        .map(|(resource, _)| resource.fields)
+        .collect())
 }
 
 #[test]
@@ -42,7 +51,8 @@ fn variables_expand_with_defaults() {
 fn escape_then_expand_round_trips() {
     let fragments = ["$", "{", "}", "TOKEN", ":-"];
     for number in 0..fragments.len().pow(5) {
-        let fragment_at = |position| fragments[number / fragments.len().pow(position) % fragments.len()];
+        let fragment_at =
+            |position| fragments[number / fragments.len().pow(position) % fragments.len()];
         let text = json!({ "a": (0..5).map(fragment_at).collect::<String>() });
         let mut value = text.clone();
         escape(&mut value);
@@ -133,7 +143,8 @@ fn validation_reports_errors_and_skips_unset_variables() {
 - {kind: Page, name: a}
 - {kind: Channel, name: b, type: pigeon, config: {}}";
     let errors = validate::collect_errors(&load_files(&[("a.yaml", text)], "").unwrap());
-    let fields: Vec<_> = errors.iter().filter_map(|error| error.field.split(".yaml:").nth(1)).collect();
+    let fields: Vec<_> =
+        errors.iter().filter_map(|error| error.field.split(".yaml:").nth(1)).collect();
     assert_eq!(fields, ["4: A intervall", "4: A name", "5: a channels", "6: a kind", "7: b type"]);
 }
 
@@ -175,5 +186,7 @@ fn diff_shows_ownership_changes_and_isolates_rejections() {
 
 #[test]
 fn schema_builds_from_embedded_openapi_document() {
-    assert!(schema::build_schema().unwrap()["$defs"]["MonitorFile"]["properties"]["type"].is_object());
+    assert!(
+        schema::build_schema().unwrap()["$defs"]["MonitorFile"]["properties"]["type"].is_object()
+    );
 }

@@ -21,7 +21,8 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
     warn_about_unset("compared", &loaded);
 
     let incomplete = loaded.iter().filter(|(_, unset)| !unset.is_empty());
-    let kinds: BTreeSet<Kind> = incomplete.filter_map(|(resource, _)| Kind::from_resource(&resource.fields)).collect();
+    let kinds: BTreeSet<Kind> =
+        incomplete.filter_map(|(resource, _)| Kind::from_resource(&resource.fields)).collect();
     let mut existing_by_name = BTreeMap::new();
     for kind in kinds {
         for mut resource in fetch_resources(client, kind).await? {
@@ -52,7 +53,8 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
     // Retry rejected resources with placeholders. A stored secret can't be reused for a different
     // host, but the real pipeline will supply the variable.
     let rejected = outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused));
-    let to_retry: Vec<_> = rejected.filter_map(|item| placeholder_fields.remove_entry(&item.index?)).collect();
+    let to_retry: Vec<_> =
+        rejected.filter_map(|item| placeholder_fields.remove_entry(&item.index?)).collect();
     if to_retry.is_empty() {
         return Ok((plan, outcome));
     }
@@ -70,7 +72,9 @@ fn substitute_stored_values(fields: &mut Value, unset: &[UnsetVariable], stored:
             (Some(value), Some(stored)) if !stored.is_null() => *value = stored.clone(),
             // The API never returns a secret's value, but omitting the field leaves the value
             // unchanged.
-            _ if pointer == "/value" => _ = fields.as_object_mut().map(|object| object.remove("value")),
+            _ if pointer == "/value" => {
+                _ = fields.as_object_mut().map(|object| object.remove("value"))
+            }
             _ => {}
         }
     }
@@ -82,6 +86,8 @@ pub(super) fn warn_about_unset(skipped_action: &str, resources: &[(Resource, Vec
     let names: BTreeSet<&str> = unset.map(|reference| reference.variable.as_str()).collect();
     if !names.is_empty() {
         let names = Vec::from_iter(names).join(", ");
-        print::stderr_line(&format!("Warning: fields with an unset variable are not {skipped_action}: {names}"));
+        print::stderr_line(&format!(
+            "Warning: fields with an unset variable are not {skipped_action}: {names}"
+        ));
     }
 }

@@ -73,12 +73,17 @@ pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Ve
     for (resource, unset) in resources {
         let name = resource.fields["name"].as_str().unwrap_or_default();
         let Some(kind) = Kind::from_resource(&resource.fields) else {
-            errors.push(with_location(Some(resource), name, &FieldProblem::new("kind", Kind::unknown_kind_message())));
+            errors.push(with_location(
+                Some(resource),
+                name,
+                &FieldProblem::new("kind", Kind::unknown_kind_message()),
+            ));
             continue;
         };
 
         let mut problems = resource_errors(kind, resource, unset);
-        let has_known_name = !name.is_empty() && unset.iter().all(|variable| variable.field != "name");
+        let has_known_name =
+            !name.is_empty() && unset.iter().all(|variable| variable.field != "name");
         let duplicate = locations.insert((kind, kind.normalise_name(name)), &resource.location);
         if let Some(duplicate) = duplicate.filter(|_| has_known_name) {
             problems.push(FieldProblem::new("name", format!("is also used in {duplicate}")));
@@ -94,9 +99,14 @@ pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Ve
 
 /// Returns a resource's errors, excluding those caused by the placeholder for an unset variable.
 fn resource_errors(kind: Kind, resource: &Resource, unset: &[UnsetVariable]) -> Vec<FieldProblem> {
-    let is_unset = |problem: &FieldProblem| unset.iter().any(|variable| refers_to_field(problem, &variable.field));
-    let rules::ValidationErrors { structural, all } = rules::validate_resource(kind, &resource.fields);
-    let has_unset_prerequisite = all.iter().any(|problem| is_unset(problem) && PREREQUISITE_FIELDS.contains(&problem.field.as_str()));
+    let is_unset = |problem: &FieldProblem| {
+        unset.iter().any(|variable| refers_to_field(problem, &variable.field))
+    };
+    let rules::ValidationErrors { structural, all } =
+        rules::validate_resource(kind, &resource.fields);
+    let has_unset_prerequisite = all
+        .iter()
+        .any(|problem| is_unset(problem) && PREREQUISITE_FIELDS.contains(&problem.field.as_str()));
     let mut problems = if has_unset_prerequisite { structural } else { all };
     problems.retain(|problem| !is_unset(problem) || is_unknown_field(problem));
     problems

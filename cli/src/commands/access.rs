@@ -14,7 +14,8 @@ pub(super) async fn show(client: &Client, user_id: &str, output: Output) -> Resu
 fn print_access(access: &PersonAccess) {
     print::line(&format!("sessions: {}", access.sessions));
     for ApiToken { name, role, used_at, .. } in &access.api_tokens {
-        let last_used = used_at.as_ref().map_or("never used".to_owned(), |time| format!("last used {time}"));
+        let last_used =
+            used_at.as_ref().map_or("never used".to_owned(), |time| format!("last used {time}"));
         print::line(&format!("API token: {name} ({role}, {last_used})"));
     }
     for OpenInvitation { email, role, .. } in &access.invitations {

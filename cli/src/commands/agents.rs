@@ -1,12 +1,12 @@
 //! The `hyperverge agents` commands.
 
 use super::resource::list_at;
-use super::{ResourceArg, Resource, run_action};
+use super::{Resource, ResourceArg, run_action};
 use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client, decode_response, with_query};
 use anyhow::Result;
 use clap::Subcommand;
-use hyperverge_api_types::{Agent, AgentState, AgentVersion, AgentVersions, Page, MonitorSample};
+use hyperverge_api_types::{Agent, AgentState, AgentVersion, AgentVersions, MonitorSample, Page};
 use serde_json::Value;
 
 impl Resource for Agent {
@@ -79,9 +79,15 @@ impl AgentsCommand {
                 list_at::<Agent>(&path, output).await
             }
             Self::Versions(output) => print_versions(output).await,
-            Self::Drain(selector) => run_action::<Agent>(&selector, Some("drain"), "draining").await,
-            Self::Resume(selector) => run_action::<Agent>(&selector, Some("resume"), "resumed").await,
-            Self::Revoke(selector) => run_action::<Agent>(&selector, Some("revoke"), "revoked").await,
+            Self::Drain(selector) => {
+                run_action::<Agent>(&selector, Some("drain"), "draining").await
+            }
+            Self::Resume(selector) => {
+                run_action::<Agent>(&selector, Some("resume"), "resumed").await
+            }
+            Self::Revoke(selector) => {
+                run_action::<Agent>(&selector, Some("revoke"), "revoked").await
+            }
         }
     }
 }

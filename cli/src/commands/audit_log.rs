@@ -76,11 +76,14 @@ impl AuditLogCommand {
     pub(crate) async fn run(self) -> Result<()> {
         let client = client()?;
         match self {
-            Self::List { filter, newest, output } => {
-                output.print(&newest.fetch(&client, &filter.into_request_path("audit-log", None)).await?, print_table)
-            }
+            Self::List { filter, newest, output } => output.print(
+                &newest.fetch(&client, &filter.into_request_path("audit-log", None)).await?,
+                print_table,
+            ),
             Self::Export { filter, format } => {
-                let text = client.get_text(&filter.into_request_path("audit-log/export", Some(format))).await?;
+                let text = client
+                    .get_text(&filter.into_request_path("audit-log/export", Some(format)))
+                    .await?;
                 if !text.is_empty() {
                     print::text(&text);
                 }

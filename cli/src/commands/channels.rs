@@ -1,10 +1,10 @@
 //! The `hyperverge channels` commands.
 
-use super::{ResourceArg, Resource, run_action, resolve_id, list};
+use super::{Resource, ResourceArg, list, resolve_id, run_action};
 use crate::check::exit_code;
 use crate::fields;
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, client, decode_response, with_query, to_yaml};
+use crate::session::{Output, client, decode_response, to_yaml, with_query};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{Channel, ChannelTest, NewSecret, Page};
@@ -114,7 +114,10 @@ impl ChannelsCommand {
                 output.print(&channel, |channel| print::text(&to_yaml(channel)))
             }
             Self::Create { name, kind, set, output } => {
-                let body = fields::apply_assignments(json!({ "name": name, "kind": kind, "config": {} }), &set)?;
+                let body = fields::apply_assignments(
+                    json!({ "name": name, "kind": kind, "config": {} }),
+                    &set,
+                )?;
                 output.print(&client()?.create_channel(&body).await?, print_saved)
             }
             Self::Edit { named, set, output } => {
@@ -168,10 +171,15 @@ async fn set_enabled(channel: &ResourceArg, enabled: bool) -> Result<()> {
 }
 
 async fn send_test_message(channel: &ResourceArg, output: Output) -> Result<ExitCode> {
-    let response = client()?.post(&format!("{}/test", channel_path(channel).await?), &json!({})).await?;
+    let response =
+        client()?.post(&format!("{}/test", channel_path(channel).await?), &json!({})).await?;
     output.print(&response, |report: &ChannelTest| {
         for result in &report.results {
-            let status = if result.accepted { "received".to_owned() } else { display_or_empty(&result.error) };
+            let status = if result.accepted {
+                "received".to_owned()
+            } else {
+                display_or_empty(&result.error)
+            };
             print::line(format!("{} {status}", result.recipient).trim());
         }
     })?;

@@ -49,7 +49,8 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let label = (!label.is_empty()).then(|| label.join(","));
     let filters = [("monitor", monitor), ("region", region), ("label", label)];
     let differences_path = with_query("region-differences", filters.clone());
-    let range = [("from", since.map(resolve_relative_time)), ("to", until.map(resolve_relative_time))];
+    let range =
+        [("from", since.map(resolve_relative_time)), ("to", until.map(resolve_relative_time))];
     let comparison_path = with_query("region-comparison", filters.into_iter().chain(range));
 
     let response = json!({
@@ -57,11 +58,15 @@ pub(super) async fn run(options: Options) -> Result<()> {
         "items": Paginator::new(&client, &comparison_path).fetch_all_json().await?,
     });
     output.print(&response, |Comparison { differences, items }: &Comparison| {
-        differences.iter().for_each(|difference| print::line(&print::sanitise(&difference.summary)));
+        differences
+            .iter()
+            .for_each(|difference| print::line(&print::sanitise(&difference.summary)));
         if !differences.is_empty() {
             print::line("");
         }
-        let rows = items.iter().flat_map(|item| item.regions.iter().map(|stats| format_row(&item.monitor, stats)));
+        let rows = items
+            .iter()
+            .flat_map(|item| item.regions.iter().map(|stats| format_row(&item.monitor, stats)));
         print::table(&COLUMNS, &rows.collect::<Vec<_>>());
     })
 }
@@ -81,7 +86,11 @@ fn format_row(monitor: &str, stats: &RegionStats) -> Vec<String> {
     let slowdown = stats.slowdowns.first().map(|slowdown| match slowdown.ended_at {
         Some(end) => {
             let duration = format_elapsed(TimeDelta::from_millis(end.0 - slowdown.started_at.0));
-            format!("{} for {duration} from {}", slowdown.summary, format_utc(slowdown.started_at.into()))
+            format!(
+                "{} for {duration} from {}",
+                slowdown.summary,
+                format_utc(slowdown.started_at.into())
+            )
         }
         None => format!("{} since {}", slowdown.summary, format_utc(slowdown.started_at.into())),
     });

@@ -1,8 +1,8 @@
 //! The `hyperverge corrections` commands.
 
-use super::{ResourceArg, Resource, MonitorSelector, run_action, list};
+use super::{MonitorSelector, Resource, ResourceArg, list, run_action};
 use crate::print::{self, row};
-use crate::session::{Output, parse_argument, client};
+use crate::session::{Output, client, parse_argument};
 use anyhow::Result;
 use hyperverge_api_types::{Correction, NewCorrection, Page};
 use hyperverge_control_core::uptime::CorrectionKind;
@@ -39,7 +39,9 @@ impl CorrectionsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         let (kind, options) = match self {
             Self::List(output) => return list::<Correction>(output).await,
-            Self::Delete(selector) => return run_action::<Correction>(&selector, None, "deleted").await,
+            Self::Delete(selector) => {
+                return run_action::<Correction>(&selector, None, "deleted").await;
+            }
             Self::Exclude(options) => (CorrectionKind::Exclude, options),
             Self::AddOutage(options) => (CorrectionKind::Outage, options),
         };

@@ -1,6 +1,6 @@
 //! The `hyperverge dead-letters` commands.
 
-use super::{ResourceArg, Resource, run_action, list};
+use super::{Resource, ResourceArg, list, run_action};
 use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client};
 use anyhow::Result;
@@ -22,7 +22,13 @@ impl Resource for DeadLetter {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.id, self.channel, self.recipient, self.summary, display_or_empty(&self.last_error)]
+        row![
+            self.id,
+            self.channel,
+            self.recipient,
+            self.summary,
+            display_or_empty(&self.last_error)
+        ]
     }
 }
 
@@ -47,7 +53,9 @@ impl DeadLettersCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<DeadLetter>(output).await,
-            Self::Resend(selector) => run_action::<DeadLetter>(&selector, Some("replay"), "resent").await,
+            Self::Resend(selector) => {
+                run_action::<DeadLetter>(&selector, Some("replay"), "resent").await
+            }
             Self::ResendAll { channel } => {
                 let body = ResendRequest { channel, from: None, to: None };
                 let result: ResendResult = client()?.post("dead-letters/replay", &body).await?;
@@ -57,7 +65,9 @@ impl DeadLettersCommand {
                 }
                 Ok(())
             }
-            Self::Discard(selector) => run_action::<DeadLetter>(&selector, Some("discard"), "discarded").await,
+            Self::Discard(selector) => {
+                run_action::<DeadLetter>(&selector, Some("discard"), "discarded").await
+            }
         }
     }
 }

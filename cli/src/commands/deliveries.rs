@@ -61,9 +61,11 @@ impl DeliveriesCommand {
             return Ok(());
         }
 
-        let channels = Paginator::new(&client, "channels").fetch_all::<Page<Channel>, Channel>().await?;
+        let channels =
+            Paginator::new(&client, "channels").fetch_all::<Page<Channel>, Channel>().await?;
         let row = |delivery: &Delivery| {
-            let channel = channels.iter().find(|channel| channel.id.to_string() == delivery.channel_id);
+            let channel =
+                channels.iter().find(|channel| channel.id.to_string() == delivery.channel_id);
             let channel = channel.map_or("a deleted channel", |channel| &channel.name);
             let Delivery { created_at, recipient, subject, kind, state, attempts, .. } = delivery;
             let error = display_or_empty(&delivery.last_error);

@@ -9,8 +9,8 @@ mod comparison;
 mod corrections;
 mod dead_letters;
 mod deliveries;
-mod new_route;
 mod limit;
+mod new_route;
 mod objectives;
 mod organisation;
 mod page_export;
@@ -49,7 +49,7 @@ pub(crate) use suppressions::{run_maintenance, run_silences};
 use anyhow::{Result, bail};
 use hyperverge_control_core::notification::Labels;
 use limit::LimitArgs;
-use resource::{run_action, resolve_id, list};
+use resource::{list, resolve_id, run_action};
 
 /// Selects a resource by name or ID.
 #[derive(Debug, clap::Args)]

@@ -1,8 +1,8 @@
 //! The `hyperverge objectives` commands.
 
-use super::{ResourceArg, Resource, MonitorSelector, run_action, list};
+use super::{MonitorSelector, Resource, ResourceArg, list, run_action};
 use crate::print::{self, row};
-use crate::session::{Output, parse_argument, client, parse_optional_argument};
+use crate::session::{Output, client, parse_argument, parse_optional_argument};
 use anyhow::Result;
 use hyperverge_api_types::{Objective, Page};
 use hyperverge_control_core::objective::{ObjectiveSpec, ObjectiveStatus};
@@ -110,7 +110,8 @@ impl Resource for Objective {
     }
 
     fn row(&self) -> Vec<String> {
-        let criterion = self.latency.as_ref().map_or("up".to_owned(), |latency| format!("within {latency}"));
+        let criterion =
+            self.latency.as_ref().map_or("up".to_owned(), |latency| format!("within {latency}"));
         let target = format!("{}% {criterion}", self.target);
         let Some(state) = &self.state else {
             return row![self.name, target, self.window, "not calculated", "", "", ""];
@@ -121,7 +122,9 @@ impl Resource for Objective {
             ((budget.allowed_seconds - budget.bad_seconds).abs() * 1e3) as i64,
         ));
         let remaining = match budget.left {
-            Some(fraction) if fraction >= 0.0 => format!("{} ({margin})", format_percent(fraction, 0)),
+            Some(fraction) if fraction >= 0.0 => {
+                format!("{} ({margin})", format_percent(fraction, 0))
+            }
             Some(_) => format!("none ({margin} over)"),
             None => String::new(),
         };

@@ -32,7 +32,9 @@ pub(super) async fn export(options: ExportOptions) -> Result<()> {
     let ExportOptions { name, folder, watch, password_file } = options;
     let password = password_file.as_deref().map(read_password).transpose()?;
     if password.is_some() {
-        print::stderr_line("Warning: no password protects these files; the host that serves them must");
+        print::stderr_line(
+            "Warning: no password protects these files; the host that serves them must",
+        );
     }
 
     let client = client()?;
@@ -61,7 +63,8 @@ async fn export_once(
         ("status.css".to_owned(), "status.css".to_owned()),
         ("status.js".to_owned(), "status.js".to_owned()),
     ];
-    files.extend(FILE_SUFFIXES.map(|suffix| (format!("{name}{suffix}"), format!("{name}{suffix}"))));
+    files
+        .extend(FILE_SUFFIXES.map(|suffix| (format!("{name}{suffix}"), format!("{name}{suffix}"))));
     files.push((name.to_owned(), "index.html".to_owned()));
 
     let mut downloads = Vec::new();

@@ -1,10 +1,10 @@
 //! Arguments for `hyperverge status-pages edit`.
 
-use crate::session::{validation_error, parse_optional_argument};
+use crate::session::{parse_optional_argument, validation_error};
 use anyhow::{Context, Result};
 use hyperverge_api_types::StatusPageComponent;
 use hyperverge_control_core::status_page::{
-    MaintenanceNotice, PageLink, ComponentStateOverride, PublicRegion, logo,
+    ComponentStateOverride, MaintenanceNotice, PageLink, PublicRegion, logo,
 };
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
@@ -73,7 +73,8 @@ pub(super) struct StatusPagePatch {
 
 impl PageOptions {
     pub(super) fn into_patch(self) -> Result<StatusPagePatch> {
-        let non_empty = |values: Vec<String>| values.into_iter().filter(|text| !text.trim().is_empty());
+        let non_empty =
+            |values: Vec<String>| values.into_iter().filter(|text| !text.trim().is_empty());
         let parse_link = |text: String| {
             let (title, url) = text.split_once('=').unwrap_or((&text, &text));
             PageLink { title: title.trim().to_owned(), url: url.to_owned() }
@@ -81,7 +82,11 @@ impl PageOptions {
         let parse_component = |text: String| {
             let (name, monitors) = text.split_once('=').unwrap_or((&text, ""));
             let monitors = non_empty(monitors.split(',').map(str::to_owned).collect()).collect();
-            StatusPageComponent { name: name.trim().to_owned(), monitors, state: ComponentStateOverride::Automatic }
+            StatusPageComponent {
+                name: name.trim().to_owned(),
+                monitors,
+                state: ComponentStateOverride::Automatic,
+            }
         };
         // Leave a missing label empty so that the API rejects it, rather than publishing an
         // internal region name by mistake.
@@ -93,7 +98,9 @@ impl PageOptions {
         Ok(StatusPagePatch {
             name: self.rename,
             parts: self.component.map(|values| non_empty(values).map(parse_component).collect()),
-            response_times: self.response_times.map(|values| non_empty(values).map(parse_region).collect()),
+            response_times: self
+                .response_times
+                .map(|values| non_empty(values).map(parse_region).collect()),
             maintenance: parse_optional_argument("maintenance", self.maintenance.as_deref())?,
             password: self.password_file.as_deref().map(read_password).transpose()?,
             remove_password: self.remove_password.then_some(true),
@@ -130,7 +137,8 @@ fn read_logo(path: &str) -> Result<String> {
         .and_then(|file| file.take(logo::MAX_BYTES as u64 + 1).read_to_end(&mut image))
         .with_context(|| format!("reading {path}"))?;
 
-    let to_error =
-        |rule| validation_error("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)]);
+    let to_error = |rule| {
+        validation_error("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)])
+    };
     Ok(logo::to_data_url(&image).map_err(|error| to_error(error.to_string()))?)
 }

@@ -1,8 +1,8 @@
 //! The `hyperverge people` and `hyperverge tokens` commands.
 
-use super::{ResourceArg, Resource, run_action, resolve_id, list};
+use super::{Resource, ResourceArg, list, resolve_id, run_action};
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, parse_argument, client, parse_optional_argument};
+use crate::session::{Output, client, parse_argument, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -26,7 +26,13 @@ impl Resource for Member {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.email, self.role, self.second_factor, self.standing, display_or_empty(&self.seen_at)]
+        row![
+            self.email,
+            self.role,
+            self.second_factor,
+            self.standing,
+            display_or_empty(&self.seen_at)
+        ]
     }
 }
 
@@ -158,7 +164,9 @@ impl PeopleCommand {
                 print::line(&format!("{} is linked to {}", named.named, body.subject));
                 Ok(())
             }
-            Self::Unlink(selector) => delete_subresource(&selector, "provider", "has a local account").await,
+            Self::Unlink(selector) => {
+                delete_subresource(&selector, "provider", "has a local account").await
+            }
         }
     }
 }
@@ -187,7 +195,9 @@ impl TokensCommand {
                 Ok(())
             }
             Self::Revoke(selector) => run_action::<ApiToken>(&selector, None, "revoked").await,
-            Self::TakeOver(selector) => run_action::<ApiToken>(&selector, Some("take-over"), "taken over").await,
+            Self::TakeOver(selector) => {
+                run_action::<ApiToken>(&selector, Some("take-over"), "taken over").await
+            }
         }
     }
 }

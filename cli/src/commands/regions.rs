@@ -1,8 +1,8 @@
 //! The `hyperverge regions` commands.
 
-use super::{ResourceArg, Resource, run_action, comparison, resolve_id, list};
+use super::{Resource, ResourceArg, comparison, list, resolve_id, run_action};
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, parse_argument, client};
+use crate::session::{Output, client, parse_argument};
 use anyhow::{Context, Result};
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -113,7 +113,9 @@ impl RegionsCommand {
                 print_token(&created, line)
             }
             Self::Tokens(output) => list::<EnrollmentToken>(output).await,
-            Self::DeleteToken(selector) => run_action::<EnrollmentToken>(&selector, None, "deleted").await,
+            Self::DeleteToken(selector) => {
+                run_action::<EnrollmentToken>(&selector, None, "deleted").await
+            }
             Self::Rename { region, new_name } => {
                 update_region(&region, RegionPatch { name: Some(new_name), private: None }).await
             }
@@ -142,7 +144,9 @@ fn print_token(created: &CreatedEnrollmentToken, command_only: bool) -> Result<(
         if is_terminal && let Some(install_command) = install_command {
             let instructions = "To install an agent with this token, paste this line on its host:";
             let allow_hint = "To let it check a private network, add: --allow 10.0.0.0/8";
-            ["", instructions, "", install_command, "", allow_hint].into_iter().for_each(print::stderr_line);
+            ["", instructions, "", install_command, "", allow_hint]
+                .into_iter()
+                .for_each(print::stderr_line);
         }
     }
     if (command_only || is_terminal)

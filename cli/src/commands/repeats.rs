@@ -43,7 +43,11 @@ impl RepeatOptions {
     pub(super) fn into_repeats(self) -> Result<Option<Repeats>> {
         let Some(time_zone) = self.time_zone else { return Ok(None) };
         Ok(Some(Repeats {
-            on: self.weekly.iter().map(|day| parse_argument("weekly", day)).collect::<Result<_, _>>()?,
+            on: self
+                .weekly
+                .iter()
+                .map(|day| parse_argument("weekly", day))
+                .collect::<Result<_, _>>()?,
             monthly: self
                 .monthly
                 .iter()

@@ -1,7 +1,7 @@
 //! The `hyperverge report-schedules` commands.
 
 use super::report::ReportContentArgs;
-use super::{ResourceArg, Resource, run_action, list};
+use super::{Resource, ResourceArg, list, run_action};
 use crate::print::{self, row};
 use crate::session::{Output, client};
 use anyhow::Result;
@@ -62,7 +62,9 @@ impl ReportSchedulesCommand {
                 let message = "queued; `report-schedules list` shows whether it was sent";
                 run_action::<ReportSchedule>(&selector, Some("send"), message).await
             }
-            Self::Delete(selector) => run_action::<ReportSchedule>(&selector, None, "deleted").await,
+            Self::Delete(selector) => {
+                run_action::<ReportSchedule>(&selector, None, "deleted").await
+            }
         }
     }
 }
@@ -82,7 +84,12 @@ impl Resource for ReportSchedule {
     }
 
     fn row(&self) -> Vec<String> {
-        let format_recipient = |address: &String| match self.state.mails.iter().find(|email| email.recipient == *address) {
+        let format_recipient = |address: &String| match self
+            .state
+            .mails
+            .iter()
+            .find(|email| email.recipient == *address)
+        {
             None => address.clone(),
             Some(ReportMail { sent_at: Some(time), .. }) => format!("{address} (sent {time})"),
             Some(ReportMail { failure: Some(error), .. }) => format!("{address} (failed: {error})"),

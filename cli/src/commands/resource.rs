@@ -85,16 +85,22 @@ fn format_candidate<R: Resource>(item: &R) -> String {
 fn matching_ids<R: Resource>(items: &[R], query: &str) -> Vec<String> {
     let has_id = |item: &&R| item.id() == query;
     let has_name = |item: &&R| item.name().eq_ignore_ascii_case(query);
-    let has_id_prefix = |item: &&R| query.len() >= MIN_ID_PREFIX_LEN && item.id().starts_with(query);
+    let has_id_prefix =
+        |item: &&R| query.len() >= MIN_ID_PREFIX_LEN && item.id().starts_with(query);
     let matchers: [&dyn Fn(&&R) -> bool; 4] =
         [&has_id, &|item| has_name(item) && !item.has_ended(), &has_name, &has_id_prefix];
-    let matches = matchers.iter().map(|matcher| items.iter().filter(matcher).map(R::id).collect::<Vec<_>>());
+    let matches =
+        matchers.iter().map(|matcher| items.iter().filter(matcher).map(R::id).collect::<Vec<_>>());
     matches.into_iter().find(|ids| !ids.is_empty()).unwrap_or_default()
 }
 
 /// Sends `POST` to the resource's `verb` endpoint, or `DELETE` if `verb` is `None`, then prints
 /// `success_message`.
-pub(super) async fn run_action<R: Resource>(selector: &ResourceArg, verb: Option<&str>, success_message: &str) -> Result<()> {
+pub(super) async fn run_action<R: Resource>(
+    selector: &ResourceArg,
+    verb: Option<&str>,
+    success_message: &str,
+) -> Result<()> {
     let client = client()?;
     let path = format!("{}/{}", R::PATH, resolve_id::<R>(&client, &selector.named).await?);
     match verb {
@@ -146,7 +152,8 @@ mod tests {
     fn name_lookup_prefers_active_silences_windows_and_posts() {
         const ACTIVE_ID: &str = "0198c0de-0000-7000-8000-000000000002";
         fn pair<R: Resource>(to_json: impl Fn(&str, &str) -> Value, states: [&str; 2]) -> [R; 2] {
-            [(ID, states[0]), (ACTIVE_ID, states[1])].map(|(id, state)| decode_response(&to_json(id, state)).unwrap())
+            [(ID, states[0]), (ACTIVE_ID, states[1])]
+                .map(|(id, state)| decode_response(&to_json(id, state)).unwrap())
         }
         let suppression = |id: &str, state: &str| {
             json!({
@@ -164,8 +171,14 @@ mod tests {
         };
         let states = ["expired", "active"];
         assert_eq!(matching_ids::<Silence>(&pair(suppression, states), "deploy"), [ACTIVE_ID]);
-        assert_eq!(matching_ids::<MaintenanceWindow>(&pair(suppression, states), "deploy"), [ACTIVE_ID]);
-        assert_eq!(matching_ids::<StatusPost>(&pair(post, ["over", "looking"]), "deploy"), [ACTIVE_ID]);
+        assert_eq!(
+            matching_ids::<MaintenanceWindow>(&pair(suppression, states), "deploy"),
+            [ACTIVE_ID]
+        );
+        assert_eq!(
+            matching_ids::<StatusPost>(&pair(post, ["over", "looking"]), "deploy"),
+            [ACTIVE_ID]
+        );
     }
 
     #[test]
@@ -187,8 +200,7 @@ mod tests {
         });
         let row = decode_response::<Member>(&member).unwrap().row();
         assert_eq!(row, ["a@example.com", "owner", "false", "", ""]);
-        let token =
-            json!({ "id": ID, "name": "ci", "role": "editor", "prefix": "hv_1", "created_at": TIMESTAMP });
+        let token = json!({ "id": ID, "name": "ci", "role": "editor", "prefix": "hv_1", "created_at": TIMESTAMP });
         let row = decode_response::<ApiToken>(&token).unwrap().row();
         assert_eq!(row, ["ci", "hv_1", "editor", "", "false", "", ""]);
     }

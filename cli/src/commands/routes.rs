@@ -1,7 +1,7 @@
 //! The `hyperverge routes` commands.
 
 use super::new_route::NewRouteOptions;
-use super::{ResourceArg, Resource, run_action, parse_labels, list};
+use super::{Resource, ResourceArg, list, parse_labels, run_action};
 use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client, parse_optional_argument};
 use anyhow::Result;
@@ -34,7 +34,8 @@ impl Resource for Route {
 
 /// Formats an object's non-empty fields as `name: value`, including fields unknown to this version.
 fn format_fields(object: &Value) -> String {
-    let fields = object.as_object().into_iter().flatten().map(|(name, value)| (name, format_value(value)));
+    let fields =
+        object.as_object().into_iter().flatten().map(|(name, value)| (name, format_value(value)));
     let non_empty = fields.filter(|(_, value)| !value.is_empty());
     non_empty.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>().join(", ")
 }
@@ -101,7 +102,8 @@ impl RoutesCommand {
             Self::Create { route, output } => {
                 let body = route.into_body()?;
                 let response = client()?.post(Route::PATH, &body).await?;
-                output.print(&response, |route: &Route| print::table(Route::COLUMNS, &[route.row()]))
+                output
+                    .print(&response, |route: &Route| print::table(Route::COLUMNS, &[route.row()]))
             }
             Self::Test { monitor, label, severity, subject, at, output } => {
                 let test = RouteTest {
@@ -124,10 +126,10 @@ impl RoutesCommand {
 /// Lists the channels that would be notified, or explains why there are none.
 fn describe_recipients(result: &RouteTestResult) -> String {
     if result.channels.is_empty() {
-format!("Nobody would be notified: {}", display_or_empty(&result.why))
-} else {
-result.channels.join(", ")
-}
+        format!("Nobody would be notified: {}", display_or_empty(&result.why))
+    } else {
+        result.channels.join(", ")
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The `hyperverge secrets` commands.
 
-use super::{ResourceArg, Resource, run_action, resolve_id, list};
+use super::{Resource, ResourceArg, list, resolve_id, run_action};
 use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client};
 use anyhow::{Context, Result};
@@ -115,8 +115,11 @@ impl SecretsCommand {
                 Ok(())
             }
             Self::Rotate(selector) => {
-                update_secret(&selector, SecretChange { value: Some(read_value()?), ..Default::default() })
-                    .await
+                update_secret(
+                    &selector,
+                    SecretChange { value: Some(read_value()?), ..Default::default() },
+                )
+                .await
             }
             Self::Set { named, hosts, source, no_source } => {
                 let source = (no_source || source.is_some()).then_some(source);
@@ -138,7 +141,8 @@ async fn update_secret(selector: &ResourceArg, change: SecretChange) -> Result<(
 fn print_secret(secret: &Secret) {
     print::table(Secret::COLUMNS, &[secret.row()]);
     if !secret.used_by.is_empty() {
-        let rows: Vec<_> = secret.used_by.iter().map(|usage| row![usage.name, usage.kind]).collect();
+        let rows: Vec<_> =
+            secret.used_by.iter().map(|usage| row![usage.name, usage.kind]).collect();
         print::line("");
         print::table(&["USED BY", "KIND"], &rows);
     }

@@ -2,9 +2,9 @@
 
 use super::page_export::{ExportOptions, export};
 use super::page_options::PageOptions;
-use super::{ResourceArg, Resource, run_action, resolve_id, list};
+use super::{Resource, ResourceArg, list, resolve_id, run_action};
 use crate::print::{self, row};
-use crate::session::{Output, parse_argument, client, parse_optional_argument};
+use crate::session::{Output, client, parse_argument, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -149,7 +149,9 @@ impl StatusPagesCommand {
             }
             Self::Posts(output) => list::<StatusPost>(output).await,
             Self::Subscribers(output) => list::<StatusSubscriber>(output).await,
-            Self::Unsubscribe(selector) => run_action::<StatusSubscriber>(&selector, None, "unsubscribed").await,
+            Self::Unsubscribe(selector) => {
+                run_action::<StatusSubscriber>(&selector, None, "unsubscribed").await
+            }
             Self::Post { page, title, text, part, incident, from, until } => {
                 let (kind, state) = match from {
                     Some(_) => (PostKind::Maintenance, PostState::Scheduled),

@@ -1,9 +1,11 @@
 //! The `hyperverge silences` and `hyperverge maintenance` commands.
 
-use super::{ResourceArg, NoRepeatOptions, RepeatOptions, Resource, run_action, parse_labels, list};
+use super::{
+    NoRepeatOptions, RepeatOptions, Resource, ResourceArg, list, parse_labels, run_action,
+};
 use crate::clock;
 use crate::print::{self, row};
-use crate::session::{Output, parse_argument, client, parse_optional_argument};
+use crate::session::{Output, client, parse_argument, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{

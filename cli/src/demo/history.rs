@@ -8,7 +8,7 @@ use crate::client::Client;
 use crate::fleet::ControlPlane;
 use anyhow::{Context, Result};
 use hyperverge_control_core::generated::{
-    RelativeRange, LABEL, MonitorPlan, HistoryPlan, PhasesMs, SlowdownPlan,
+    HistoryPlan, LABEL, MonitorPlan, PhasesMs, RelativeRange, SlowdownPlan,
 };
 use hyperverge_protocol::duration::Span;
 use serde::Serialize;

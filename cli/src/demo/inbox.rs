@@ -57,6 +57,10 @@ impl Inbox {
     /// Returns the kinds of the notifications received on `channel`, oldest first.
     pub(super) fn kinds(&self, channel: DemoChannel) -> Vec<String> {
         let notices = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        notices.iter().filter(|notice| notice.channel == channel).map(|notice| notice.kind.clone()).collect()
+        notices
+            .iter()
+            .filter(|notice| notice.channel == channel)
+            .map(|notice| notice.kind.clone())
+            .collect()
     }
 }

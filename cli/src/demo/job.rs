@@ -18,7 +18,9 @@ pub(super) async fn start(client: &Client) -> Result<()> {
     let http = http_client(&url, PING_INTERVAL)?;
     let failure = http.post(format!("{url}/1")).body("The demo lets the first run fail.\n");
     failure.send().await?.error_for_status().context("reporting for the job")?;
-    print_line("The job `backup` fails its first run on purpose, and the channel `team-chat` is notified");
+    print_line(
+        "The job `backup` fails its first run on purpose, and the channel `team-chat` is notified",
+    );
 
     tokio::spawn(async move {
         loop {

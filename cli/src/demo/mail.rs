@@ -3,7 +3,7 @@
 //!
 //! It implements only the subset of SMTP (RFC 5321) that the control plane uses.
 
-use super::inbox::{Inbox, ReceivedNotification, DemoChannel};
+use super::inbox::{DemoChannel, Inbox, ReceivedNotification};
 use anyhow::{Context, Result};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};

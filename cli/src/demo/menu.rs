@@ -1,7 +1,7 @@
 //! The interactive demo, with a menu for breaking, slowing down and repairing the target.
 
 use super::context::DemoContext;
-use super::screen::{print_prompt, print_heading, print_line};
+use super::screen::{print_heading, print_line, print_prompt};
 use super::services::REGIONS;
 use super::target::TargetMode;
 use super::timeline;
@@ -14,8 +14,12 @@ const INPUT_BUFFER_LINES: usize = 16;
 /// Runs the menu until the user enters `q` or input ends.
 pub(super) async fn run(demo: &DemoContext) -> Result<()> {
     print_heading("Your turn");
-    print_line("Break the target, and watch the console or press `s` here. If one region fails, an");
-    print_line("incident opens and nobody is notified. If most regions fail, two channels are notified,");
+    print_line(
+        "Break the target, and watch the console or press `s` here. If one region fails, an",
+    );
+    print_line(
+        "incident opens and nobody is notified. If most regions fail, two channels are notified,",
+    );
     print_line(
         "and the team lead a minute later. A slow region reaches the team's chat in half a minute.",
     );

@@ -13,19 +13,19 @@
 //!   does so automatically with `--script` or without a terminal, and fails if any step fails. Both
 //!   use [`context`].
 
+mod context;
+mod history;
 mod inbox;
 mod job;
 mod mail;
 mod menu;
 mod notes;
-mod history;
 mod resources;
-mod context;
 mod screen;
-mod services;
-mod shop_api;
-mod setup;
 mod script;
+mod services;
+mod setup;
+mod shop_api;
 mod subscriber;
 mod switch;
 pub mod target;
@@ -87,7 +87,12 @@ pub async fn run(options: Options) -> Result<()> {
     outcome
 }
 
-async fn start_and_run(processes: &mut DemoProcesses, binaries: Binaries, dir: PathBuf, scripted: bool) -> Result<()> {
+async fn start_and_run(
+    processes: &mut DemoProcesses,
+    binaries: Binaries,
+    dir: PathBuf,
+    scripted: bool,
+) -> Result<()> {
     let demo = DemoSetup::new(binaries, dir).start(processes).await?;
     tokio::select! {
         outcome = run_script_or_menu(&demo, scripted) => outcome,

@@ -46,7 +46,11 @@ pub(super) async fn seed(editor: &Client) -> Result<()> {
     Ok(())
 }
 
-async fn annotate_incident(editor: &Client, incident: &Incident, resolved_at: Timestamp) -> Result<()> {
+async fn annotate_incident(
+    editor: &Client,
+    incident: &Incident,
+    resolved_at: Timestamp,
+) -> Result<()> {
     let text = "This outage is generated. In a real one, the team keeps its notes here.".to_owned();
     let comments_path = format!("incidents/{}/comments", incident.id);
     editor.post::<IgnoredAny>(&comments_path, &NewComment { text }).await?;

@@ -4,13 +4,13 @@
 //! Each step describes the expected outcome, waits for it and prints the state. The demo fails if a
 //! step times out.
 
-use super::inbox::DemoChannel;
 use super::context::DemoContext;
+use super::inbox::DemoChannel;
 use super::screen::{print_heading, print_line};
 use super::services::REGIONS;
 use super::target::TargetMode;
 use crate::client::{Incident, RegionState};
-use crate::wait::{PollStatus, poll_until, poll_api_until};
+use crate::wait::{PollStatus, poll_api_until, poll_until};
 use anyhow::{Result, ensure};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
@@ -36,7 +36,9 @@ pub(super) async fn run(demo: &DemoContext) -> Result<()> {
     let incident = break_one_region(demo).await?;
     break_all_regions(demo, &incident).await?;
     repair_target(demo, &incident).await?;
-    print_heading("All steps succeeded: one incident, one notification of the outage, one of its end.");
+    print_heading(
+        "All steps succeeded: one incident, one notification of the outage, one of its end.",
+    );
     Ok(())
 }
 
@@ -62,7 +64,9 @@ async fn wait_until_healthy(demo: &DemoContext) -> Result<()> {
 async fn break_one_region(demo: &DemoContext) -> Result<Incident> {
     let region = REGIONS[0];
     print_heading(&format!("2  The target fails for {region} only"));
-    print_line("One of three regions is no majority. A `local` incident opens, and nobody is notified.");
+    print_line(
+        "One of three regions is no majority. A `local` incident opens, and nobody is notified.",
+    );
 
     demo.target.set_mode(TargetMode::BrokenFor(region.to_owned()));
     let incident = wait_for_incident(demo, "a local incident is open", |incident| {
@@ -84,7 +88,9 @@ async fn break_one_region(demo: &DemoContext) -> Result<Incident> {
 
 async fn break_all_regions(demo: &DemoContext, original: &Incident) -> Result<()> {
     print_heading("3  The target fails for all regions");
-    print_line("The same incident becomes `global` and `down`, and each channel gets one notification.");
+    print_line(
+        "The same incident becomes `global` and `down`, and each channel gets one notification.",
+    );
 
     demo.target.set_mode(TargetMode::BrokenForAll);
     let incident = wait_for_incident(demo, "the incident is global and down", |incident| {
@@ -106,7 +112,12 @@ async fn repair_target(demo: &DemoContext, original: &Incident) -> Result<()> {
     })
     .await?;
     ensure!(incident.id == original.id, "another incident was resolved: {incident:?}");
-    wait_for_notifications(demo, "each channel was notified once of the end", &["opened", "resolved"]).await?;
+    wait_for_notifications(
+        demo,
+        "each channel was notified once of the end",
+        &["opened", "resolved"],
+    )
+    .await?;
     ensure!(demo.incidents().await?.len() == 1, "there is more than one incident");
     Ok(demo.print_status().await?)
 }
@@ -144,23 +155,40 @@ async fn ensure_no_notifications(demo: &DemoContext) -> Result<()> {
                 result_counts[index] += 1;
             }
         }
-        let has_enough_results = result_counts.iter().all(|count| *count > RESULTS_WITHOUT_NOTIFICATION);
-        Ok(if has_enough_results { PollStatus::Ready(()) } else { PollStatus::Pending(format!("results: {result_counts:?}")) })
+        let has_enough_results =
+            result_counts.iter().all(|count| *count > RESULTS_WITHOUT_NOTIFICATION);
+        Ok(if has_enough_results {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(format!("results: {result_counts:?}"))
+        })
     })
     .await
 }
 
 /// Waits until each channel has received exactly the given `kinds` of notification, in order.
-async fn wait_for_notifications(demo: &DemoContext, description: &str, kinds: &[&str]) -> Result<()> {
+async fn wait_for_notifications(
+    demo: &DemoContext,
+    description: &str,
+    kinds: &[&str],
+) -> Result<()> {
     poll_until(description, NOTIFICATION_TIMEOUT, async || {
-        let received: Vec<_> = ON_CALL_CHANNELS.iter().map(|channel| demo.inbox.kinds(*channel)).collect();
+        let received: Vec<_> =
+            ON_CALL_CHANNELS.iter().map(|channel| demo.inbox.kinds(*channel)).collect();
         let is_expected_prefix = |channel: &Vec<String>| {
             channel.len() <= kinds.len()
                 && channel.iter().zip(kinds).all(|(actual, kind)| actual == kind)
         };
-        ensure!(received.iter().all(is_expected_prefix), "expected {kinds:?} on each channel, but got {received:?}");
+        ensure!(
+            received.iter().all(is_expected_prefix),
+            "expected {kinds:?} on each channel, but got {received:?}"
+        );
         let is_complete = received.iter().all(|channel| channel.len() == kinds.len());
-        Ok(if is_complete { PollStatus::Ready(()) } else { PollStatus::Pending(format!("so far: {received:?}")) })
+        Ok(if is_complete {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(format!("so far: {received:?}"))
+        })
     })
     .await
 }

@@ -1,12 +1,12 @@
 //! Sets up the demo in the same order as a real installation: control plane, owner, agents,
 //! monitors, then everything else. The agents are only started once the history has been generated.
 
-use super::inbox::Inbox;
 use super::context::DemoContext;
+use super::inbox::Inbox;
 use super::screen::{print_heading, print_line};
 use super::services::{CHECKOUT, REGIONS};
 use super::target::Target;
-use super::{job, mail, notes, history, resources, subscriber, team, webhook};
+use super::{history, job, mail, notes, resources, subscriber, team, webhook};
 use crate::client::{Client, Login, Monitor};
 use crate::clock;
 use crate::fleet::{Agent, Binaries, ControlPlane, FleetConfig};
@@ -78,7 +78,8 @@ impl DemoSetup {
         let mail_dir = self.workspace.dir.join("mail");
         let smtp_address = mail::start(inbox.clone(), &mail_dir).await?;
 
-        let control_plane = processes.control_plane.insert(ControlPlane::prepare(&self.workspace, &smtp_address)?);
+        let control_plane =
+            processes.control_plane.insert(ControlPlane::prepare(&self.workspace, &smtp_address)?);
         control_plane.start().await?;
         let url = control_plane.url();
         print_line(&format!(
@@ -87,7 +88,8 @@ impl DemoSetup {
         ));
 
         let password = clock::generate_password();
-        let login = Login { email: team::OWNER_EMAIL.to_owned(), password: password.clone(), code: None };
+        let login =
+            Login { email: team::OWNER_EMAIL.to_owned(), password: password.clone(), code: None };
         let client = Client::new(&url, login)?;
         client.register().await.context("registering the owner")?;
 
@@ -101,7 +103,10 @@ impl DemoSetup {
 
         for agent in &mut processes.agents {
             agent.start()?;
-            print_line(&format!("An agent in {} has enrolled and connects over QUIC", agent.region()));
+            print_line(&format!(
+                "An agent in {} has enrolled and connects over QUIC",
+                agent.region()
+            ));
         }
 
         resources::apply_shop(&client, &target, &webhook_url).await?;
@@ -117,7 +122,11 @@ impl DemoSetup {
         print_line(&format!("  Console   {url}/"));
         print_line(&format!("  Login     {}", team::OWNER_EMAIL));
         print_line(&format!("  Password  {password}"));
-        print_line(&format!("  Target    {}   (curl -X POST {}switch/all)", target.url(), target.url()));
+        print_line(&format!(
+            "  Target    {}   (curl -X POST {}switch/all)",
+            target.url(),
+            target.url()
+        ));
         print_line(&format!("  Status    {page_url}"));
         print_line(&format!("  Report    {url}/ui/reports?month={month}"));
         print_line(&format!("  Mail      {}", mail_dir.display()));
@@ -125,7 +134,8 @@ impl DemoSetup {
     }
 
     async fn enrol_agent(&self, client: &Client, region: &str) -> Result<Agent> {
-        let token = client.create_enrollment_token(region).await.context("creating an enrolment token")?;
+        let token =
+            client.create_enrollment_token(region).await.context("creating an enrolment token")?;
         Agent::enrol(&self.workspace, region, &token).await
     }
 }

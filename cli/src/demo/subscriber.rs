@@ -20,7 +20,8 @@ pub(super) async fn subscribe(page_url: &str, mail_dir: &Path) -> Result<()> {
 
     let link_prefix = format!("{page_url}/confirm/");
     let mut emails = std::fs::read_dir(mail_dir)?.flatten();
-    let link = emails.find_map(|entry| find_link(&std::fs::read_to_string(entry.path()).ok()?, &link_prefix));
+    let link = emails
+        .find_map(|entry| find_link(&std::fs::read_to_string(entry.path()).ok()?, &link_prefix));
     http.post(link.context("no mail has the link that confirms")?)
         .send()
         .await?

@@ -93,7 +93,11 @@ impl Drop for Target {
     }
 }
 
-async fn delay_slow_region(State(mode): State<SharedMode>, request: Request, next: Next) -> Response {
+async fn delay_slow_region(
+    State(mode): State<SharedMode>,
+    request: Request,
+    next: Next,
+) -> Response {
     if mode.get().is_slow_for(request_region(request.headers())) {
         tokio::time::sleep(Duration::from_secs_f64(SLOWDOWN_DELAY_MS / 1e3)).await;
     }
@@ -115,7 +119,8 @@ async fn handle_service(
     let Some(service) = Service::by_name(&name) else {
         return (StatusCode::NOT_FOUND, "no such service\n");
     };
-    let delay_ms = service.baseline_ms(request_region(&headers)) * latency_factor(clock::now().into(), &mut clock::rng());
+    let delay_ms = service.baseline_ms(request_region(&headers))
+        * latency_factor(clock::now().into(), &mut clock::rng());
     tokio::time::sleep(Duration::from_secs_f64(delay_ms / 1e3)).await;
     reply(name == CHECKOUT && mode.get().is_broken_for(request_region(&headers)))
 }
@@ -126,10 +131,10 @@ fn request_region(headers: &HeaderMap) -> Option<&str> {
 
 fn reply(is_broken: bool) -> (StatusCode, &'static str) {
     if is_broken {
-(StatusCode::SERVICE_UNAVAILABLE, "broken by its switch\n")
-} else {
-(StatusCode::OK, "ok\n")
-}
+        (StatusCode::SERVICE_UNAVAILABLE, "broken by its switch\n")
+    } else {
+        (StatusCode::OK, "ok\n")
+    }
 }
 
 async fn handle_get_mode(State(mode): State<SharedMode>) -> String {

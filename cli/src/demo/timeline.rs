@@ -30,7 +30,10 @@ pub(super) async fn follow(demo: &DemoContext) -> Infallible {
     }
 }
 
-async fn print_new_decisions(demo: &DemoContext, cursor: &mut TimelineCursor) -> Result<(), ClientError> {
+async fn print_new_decisions(
+    demo: &DemoContext,
+    cursor: &mut TimelineCursor,
+) -> Result<(), ClientError> {
     let Some(latest) = demo.incidents().await?.into_iter().next() else { return Ok(()) };
     let incident_id = latest.id.to_string();
     if cursor.incident_id != incident_id {

@@ -1,7 +1,7 @@
 //! A webhook receiver for the demo. Signatures aren't verified, because the demo is the only
 //! sender.
 
-use super::inbox::{Inbox, ReceivedNotification, DemoChannel};
+use super::inbox::{DemoChannel, Inbox, ReceivedNotification};
 use anyhow::{Context, Result};
 use axum::Router;
 use axum::body::Bytes;

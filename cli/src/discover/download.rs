@@ -50,7 +50,10 @@ impl Downloader {
         let mut response = request.send().await.map_err(reqwest::Error::without_url)?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(reqwest::Error::without_url)? {
-            ensure!(body.len() + chunk.len() <= MAX_BYTES, "the answer is longer than {MAX_BYTES} bytes");
+            ensure!(
+                body.len() + chunk.len() <= MAX_BYTES,
+                "the answer is longer than {MAX_BYTES} bytes"
+            );
             body.extend_from_slice(&chunk);
         }
 

@@ -50,7 +50,11 @@ pub(super) fn expand(text: &str, context: FieldContext, target: &Target) -> Resu
         output.push_str(before);
         let name = placeholder.name;
         let value = match (placeholder.value(target)?, placeholder.default) {
-            (Some(value), _) if context == FieldContext::Url && placeholder.is_free_text() && !is_entire_string => {
+            (Some(value), _)
+                if context == FieldContext::Url
+                    && placeholder.is_free_text()
+                    && !is_entire_string =>
+            {
                 encode_query_value(&value)
             }
             (Some(value), _) if could_inject_syntax(&output, &value, context) => {
@@ -69,20 +73,27 @@ pub(super) fn expand(text: &str, context: FieldContext, target: &Target) -> Resu
 /// Returns `true` if inserting `value` could form a secret reference or break out of a quoted
 /// string.
 fn could_inject_syntax(before: &str, value: &str, context: FieldContext) -> bool {
-    let could_form_delimiter = value.ends_with('{') || (before.ends_with('{') && value.starts_with('{'));
+    let could_form_delimiter =
+        value.ends_with('{') || (before.ends_with('{') && value.starts_with('{'));
     let breaks_quoting = |c: char| matches!(c, '"' | '\'' | '\\') || c.is_control();
-    could_form_delimiter || value.contains(OPEN_DELIMITER) || (context == FieldContext::Other && value.contains(breaks_quoting))
+    could_form_delimiter
+        || value.contains(OPEN_DELIMITER)
+        || (context == FieldContext::Other && value.contains(breaks_quoting))
 }
 
 /// Splits `text` around its first target placeholder. Flow and secret placeholders are treated as
 /// literal text.
 fn next_placeholder(text: &str) -> Result<Option<(&str, Placeholder<'_>, &str)>, String> {
     let opening = text.match_indices('{').find_map(|(index, _)| {
-        Some((index, text[index..].strip_prefix(OPEN_DELIMITER)?.trim_start().strip_prefix("target.")?))
+        Some((
+            index,
+            text[index..].strip_prefix(OPEN_DELIMITER)?.trim_start().strip_prefix("target.")?,
+        ))
     });
     let Some((start, rest)) = opening else { return Ok(None) };
 
-    let (inner, after) = rest.split_once(CLOSE_DELIMITER).ok_or("`{{target.` has no `}}` after it")?;
+    let (inner, after) =
+        rest.split_once(CLOSE_DELIMITER).ok_or("`{{target.` has no `}}` after it")?;
     let (name, default) = match inner.split_once('|') {
         Some((name, default)) => (name.trim(), Some(default.trim())),
         None => (inner.trim(), None),
@@ -124,7 +135,9 @@ impl Placeholder<'_> {
             Variable::Endpoint(getter) => Some(getter(target.endpoint.as_ref()?)),
             Variable::Object(getter) => object.map(|object| getter(object).to_owned()),
             Variable::Label(key) => target.labels.get(key).cloned(),
-            Variable::Annotation(key) => object.and_then(|object| object.annotations.get(key).cloned()),
+            Variable::Annotation(key) => {
+                object.and_then(|object| object.annotations.get(key).cloned())
+            }
         };
         Ok(value.filter(|value| !value.is_empty()))
     }

@@ -70,7 +70,8 @@ impl Plan {
             let PlannedMonitor { name, origin, resource } = monitor;
             let first_origin = &first.origin;
             if resource["target"] != first.resource["target"] {
-                self.skipped.push(format!("{origin} and {first_origin}: both have the name {name}"));
+                self.skipped
+                    .push(format!("{origin} and {first_origin}: both have the name {name}"));
                 conflicting_names.insert(name);
             } else if resource != first.resource {
                 self.notes.push(format!("{origin}: {name} has the settings of its first entry"));

@@ -3,11 +3,11 @@
 
 use super::download::{self, Downloader};
 use super::endpoint::{Endpoint, Scheme};
-use super::target::{Listing, Target, SharedStringMap};
+use super::target::{Listing, SharedStringMap, Target};
 use crate::client::http_client;
 use anyhow::{Context, Result, anyhow, ensure};
-use hyperverge_import::name;
 use hyperverge_import::format_yaml_error;
+use hyperverge_import::name;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
@@ -64,7 +64,8 @@ impl FileSdArgs {
         for path in &self.paths {
             let result = list_files(path).map(|files| {
                 for file in files {
-                    let result = read_groups(&file).and_then(|groups| add_targets(groups, &mut listing));
+                    let result =
+                        read_groups(&file).and_then(|groups| add_targets(groups, &mut listing));
                     listing.record_failure(&file.display().to_string(), result);
                 }
             });
@@ -83,7 +84,8 @@ impl HttpSdArgs {
     pub(super) async fn list(&self, downloader: &Downloader) -> Listing {
         let mut listing = Listing::default();
         let groups = downloader.get::<Option<Vec<TargetGroup<JsonLabel>>>>(self.url.clone()).await;
-        let result = groups.and_then(|groups| add_targets(groups.unwrap_or_default(), &mut listing));
+        let result =
+            groups.and_then(|groups| add_targets(groups.unwrap_or_default(), &mut listing));
         listing.record_failure(&self.url[Position::BeforeHost..Position::AfterPath], result);
         listing
     }
@@ -118,9 +120,10 @@ fn read_groups(file: &Path) -> Result<Vec<TargetGroup<String>>> {
     ensure!(!text.trim().is_empty(), "it is empty; write [] for no targets");
 
     let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
-    let groups: Option<Vec<TargetGroup<String>>> = serde_saphyr::from_str_with_options(text, options)
-        .map_err(|error| anyhow!(format_yaml_error(&error)))
-        .context("it must be a list of groups with `targets` and `labels`")?;
+    let groups: Option<Vec<TargetGroup<String>>> =
+        serde_saphyr::from_str_with_options(text, options)
+            .map_err(|error| anyhow!(format_yaml_error(&error)))
+            .context("it must be a list of groups with `targets` and `labels`")?;
     Ok(groups.unwrap_or_default())
 }
 

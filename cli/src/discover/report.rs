@@ -42,8 +42,8 @@ impl Report {
 
     pub(super) fn messages(&self) -> BTreeSet<String> {
         let kinds = [("note", &self.notes), ("skipped", &self.skipped), ("failed", &self.failures)];
-        let lines =
-            kinds.map(|(kind, messages)| messages.iter().map(move |text| format!("{kind}: {text}")));
+        let lines = kinds
+            .map(|(kind, messages)| messages.iter().map(move |text| format!("{kind}: {text}")));
         lines.into_iter().flatten().collect()
     }
 

@@ -45,7 +45,8 @@ impl<'a> Synchroniser<'a> {
             ..Report::default()
         };
 
-        let stored = Paginator::new(&self.client, "monitors").fetch_all::<Page<Monitor>, Monitor>().await?;
+        let stored =
+            Paginator::new(&self.client, "monitors").fetch_all::<Page<Monitor>, Monitor>().await?;
         let (mut orphaned, unowned): (Vec<_>, Vec<_>) =
             stored.iter().partition(|monitor| monitor.source.as_ref() == Some(source));
         let desired = exclude_name_conflicts(plan, &unowned, &mut report);
@@ -57,8 +58,11 @@ impl<'a> Synchroniser<'a> {
         // monitor under a new name.
         let existing: BTreeSet<_> =
             stored.iter().map(|monitor| &monitor.spec.name).chain(&report.created).collect();
-        let is_ambiguous = plan.has_unnamed_target || desired.iter().any(|monitor| !existing.contains(&monitor.name));
-        orphaned.retain(|monitor| !plan.names.contains(&monitor.spec.name) && (monitor.spec.enabled || *prune));
+        let is_ambiguous = plan.has_unnamed_target
+            || desired.iter().any(|monitor| !existing.contains(&monitor.name));
+        orphaned.retain(|monitor| {
+            !plan.names.contains(&monitor.spec.name) && (monitor.spec.enabled || *prune)
+        });
         if plan.names.is_empty() && plan.failures.is_empty() && !orphaned.is_empty() && !allow_empty
         {
             report.failures.push(EMPTY_SOURCE_MESSAGE.to_owned());
@@ -67,19 +71,21 @@ impl<'a> Synchroniser<'a> {
             orphaned.clear();
         }
         if is_ambiguous {
-            report
-                .notes
-                .extend(orphaned.drain(..).map(|monitor| format!("{}: {AMBIGUOUS_OWNER_MESSAGE}", monitor.spec.name)));
+            report.notes.extend(
+                orphaned
+                    .drain(..)
+                    .map(|monitor| format!("{}: {AMBIGUOUS_OWNER_MESSAGE}", monitor.spec.name)),
+            );
         }
 
         self.vanished.update(orphaned.iter().map(|monitor| &monitor.spec.name), now);
         for monitor in orphaned {
             let name = &monitor.spec.name;
             if self.vanished.is_due(name, now) {
-self.retire(monitor, &mut report).await?
-} else {
-report.notes.push(format!("{name}: its target has vanished"))
-}
+                self.retire(monitor, &mut report).await?
+            } else {
+                report.notes.push(format!("{name}: its target has vanished"))
+            }
         }
         Ok(report)
     }
@@ -168,7 +174,8 @@ fn exclude_name_conflicts<'a>(
     unowned: &[&Monitor],
     report: &mut Report,
 ) -> Vec<&'a PlannedMonitor> {
-    let owners: BTreeMap<_, _> = unowned.iter().map(|monitor| (&monitor.spec.name, &monitor.source)).collect();
+    let owners: BTreeMap<_, _> =
+        unowned.iter().map(|monitor| (&monitor.spec.name, &monitor.source)).collect();
     let is_name_available = |PlannedMonitor { name, origin, .. }: &&PlannedMonitor| {
         let reason = match owners.get(name) {
             None => return true,

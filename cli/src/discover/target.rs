@@ -48,7 +48,10 @@ pub(super) struct Listing {
 
 impl Listing {
     pub(super) fn add(&mut self, target: Target) -> anyhow::Result<()> {
-        anyhow::ensure!(self.targets.len() < MAX_TARGETS, "there are more than {MAX_TARGETS} targets");
+        anyhow::ensure!(
+            self.targets.len() < MAX_TARGETS,
+            "there are more than {MAX_TARGETS} targets"
+        );
         self.targets.push(target);
         Ok(())
     }

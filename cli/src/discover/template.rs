@@ -38,9 +38,13 @@ impl Template {
             .context("reading the template, in which a value that begins with `{{` needs quotes")?;
         for read::Resource { location, fields } in resources {
             let fields = fields.as_object().cloned().unwrap_or_default();
-            let monitor = MonitorTemplate::new(fields).map_err(|error| anyhow!("{location}: {error}"))?;
+            let monitor =
+                MonitorTemplate::new(fields).map_err(|error| anyhow!("{location}: {error}"))?;
             let has_unique_name = monitors.iter().all(|other| other.name != monitor.name);
-            ensure!(has_unique_name, "{location}: needs its own `name`, such as \"{{{{target.name}}}}-tls\"");
+            ensure!(
+                has_unique_name,
+                "{location}: needs its own `name`, such as \"{{{{target.name}}}}-tls\""
+            );
             monitors.push(monitor);
         }
 
@@ -81,7 +85,11 @@ impl MonitorTemplate {
     pub(super) fn render_name(&self, target: &Target) -> Result<String, String> {
         let text = placeholder::expand(&self.name, FieldContext::Plain, target)?;
         let slug = name::slugify(&text);
-        Ok(if text.len() <= name::MAX_NAME_LEN { slug } else { name::with_hash_suffix(&slug, &text) })
+        Ok(if text.len() <= name::MAX_NAME_LEN {
+            slug
+        } else {
+            name::with_hash_suffix(&slug, &text)
+        })
     }
 
     /// Renders the monitor for `target` as a resource for `POST /apply`.
@@ -94,13 +102,18 @@ impl MonitorTemplate {
                 "target" | "runbook" | "trace_url" => FieldContext::Url,
                 _ => FieldContext::Other,
             };
-            fields.extend(expand_value(value, context, target)?.map(|value| (field.clone(), value)));
+            fields
+                .extend(expand_value(value, context, target)?.map(|value| (field.clone(), value)));
         }
 
         fields.insert("name".to_owned(), name.into());
         if !fields.contains_key("target") {
             let default_kind = if endpoint.scheme == Scheme::Tcp { "tcp" } else { "http" };
-            let kind = fields.entry("type").or_insert(default_kind.into()).as_str().unwrap_or(default_kind);
+            let kind = fields
+                .entry("type")
+                .or_insert(default_kind.into())
+                .as_str()
+                .unwrap_or(default_kind);
             let address = match kind.to_lowercase().as_str() {
                 "http" | "flow" => endpoint.url.to_string(),
                 "icmp" | "dns" | "domain" => endpoint.host_name(),
@@ -143,21 +156,34 @@ fn validate_placeholders(value: &Value) -> Result<(), String> {
 }
 
 /// Recursively expands placeholders in `value`. Returns `None` if a string expands to nothing.
-fn expand_value(value: &Value, context: FieldContext, target: &Target) -> Result<Option<Value>, String> {
+fn expand_value(
+    value: &Value,
+    context: FieldContext,
+    target: &Target,
+) -> Result<Option<Value>, String> {
     Ok(match value {
-        Value::String(text) if !text.is_empty() => Some(placeholder::expand(text, context, target)?)
-            .filter(|text| !text.is_empty())
-            .map(Value::from),
+        Value::String(text) if !text.is_empty() => {
+            Some(placeholder::expand(text, context, target)?)
+                .filter(|text| !text.is_empty())
+                .map(Value::from)
+        }
         Value::Array(items) => {
-            let items = items.iter().filter_map(|item| expand_value(item, context, target).transpose());
+            let items =
+                items.iter().filter_map(|item| expand_value(item, context, target).transpose());
             Some(Value::Array(items.collect::<Result<_, _>>()?))
         }
         Value::Object(fields) => {
             let mut expanded = Map::new();
             for (name, value) in fields {
                 let is_url = matches!(name.as_str(), "url" | "path" | "token_url");
-                let context = if is_url && context == FieldContext::Other { FieldContext::Url } else { context };
-                expanded.extend(expand_value(value, context, target)?.map(|value| (name.clone(), value)));
+                let context = if is_url && context == FieldContext::Other {
+                    FieldContext::Url
+                } else {
+                    context
+                };
+                expanded.extend(
+                    expand_value(value, context, target)?.map(|value| (name.clone(), value)),
+                );
             }
             Some(expanded.into())
         }

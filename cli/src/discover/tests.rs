@@ -19,7 +19,10 @@ fn build_plan(targets: &str, monitors: &str) -> Plan {
 }
 
 fn plan_with_label(value: &str, monitors: &str) -> Plan {
-    build_plan(&json!([{ "targets": ["a.test"], "labels": { "__x": value } }]).to_string(), monitors)
+    build_plan(
+        &json!([{ "targets": ["a.test"], "labels": { "__x": value } }]).to_string(),
+        monitors,
+    )
 }
 
 fn first_resource(plan: &Plan) -> &Value {
@@ -37,7 +40,10 @@ fn target_format_determines_check_type() {
         ("::1", "http", "http://[::1]/"),
     ] {
         let plan = build_plan(&format!("- targets: ['{address}']"), "kind: Monitor");
-        assert_eq!([&first_resource(&plan)["type"], &first_resource(&plan)["target"]], [kind, target]);
+        assert_eq!(
+            [&first_resource(&plan)["type"], &first_resource(&plan)["target"]],
+            [kind, target]
+        );
     }
 }
 
@@ -46,7 +52,10 @@ fn template_labels_override_group_labels() {
     let targets =
         "- { targets: [a.test], labels: { team: a, rack: 1.10, land: no, __meta: b, empty: '' } }";
     let plan = build_plan(targets, "labels: { team: b, zone: '{{target.label.zone|}}' }");
-    assert_eq!(first_resource(&plan)["labels"], json!({ "team": "b", "rack": "1.10", "land": "no" }));
+    assert_eq!(
+        first_resource(&plan)["labels"],
+        json!({ "team": "b", "rack": "1.10", "land": "no" })
+    );
 }
 
 #[test]
@@ -54,26 +63,34 @@ fn names_are_unique_and_independent_of_other_targets() {
     let long_target = format!("a.test/{}", "b".repeat(80));
     let targets = ["a-b.test", "a.b.test", &format!("{long_target}1"), &format!("{long_target}2")];
     for monitors in ["kind: Monitor", "name: 'Europe {{target.name}} TLS'"] {
-        let names =
-            |targets: &[&str]| build_plan(&json!([{ "targets": targets }]).to_string(), monitors).names;
+        let names = |targets: &[&str]| {
+            build_plan(&json!([{ "targets": targets }]).to_string(), monitors).names
+        };
         let all_names = names(&targets);
-        assert!(all_names.len() == 4 && all_names.iter().all(|name| name.len() <= 63), "{all_names:?}");
+        assert!(
+            all_names.len() == 4 && all_names.iter().all(|name| name.len() <= 63),
+            "{all_names:?}"
+        );
         assert!(targets.iter().all(|target| names(&[target]).is_subset(&all_names)));
     }
 }
 
 #[test]
 fn colliding_targets_are_skipped_and_keep_existing_monitor() {
-    let plan =
-        build_plan("- targets: ['a.test:1', 'a.test:2', b.test, b.test]", "name: '{{target.host}}'");
+    let plan = build_plan(
+        "- targets: ['a.test:1', 'a.test:2', b.test, b.test]",
+        "name: '{{target.host}}'",
+    );
     assert_eq!(plan.skipped, ["target a.test:2 and target a.test:1: both have the name a-test"]);
     assert!(plan.monitors.len() == 1 && plan.names.contains("a-test"));
 }
 
 #[test]
 fn invalid_target_is_skipped_without_leaking_password() {
-    let plan =
-        build_plan("- targets: ['https://me:hush@a.test', 'ftp://b.test', c.test]", "kind: Monitor");
+    let plan = build_plan(
+        "- targets: ['https://me:hush@a.test', 'ftp://b.test', c.test]",
+        "kind: Monitor",
+    );
     assert_eq!((plan.monitors.len(), plan.skipped.len(), plan.names.len()), (1, 2, 3));
     assert!(!format!("{plan:?}").contains("hush"));
 }
@@ -93,7 +110,10 @@ fn discovered_values_are_inserted_literally() {
         http: { auth: { bearer: '{{secret.TOKEN}}' } } }";
     let plan = plan_with_label("${HOME}\", b: #?", monitors);
     assert_eq!(first_resource(&plan)["labels"]["x"], "${HOME}\", b: #?");
-    assert_eq!(first_resource(&plan)["target"], "https://a.test/%24%7BHOME%7D%22%2C%20b%3A%20%23%3F");
+    assert_eq!(
+        first_resource(&plan)["target"],
+        "https://a.test/%24%7BHOME%7D%22%2C%20b%3A%20%23%3F"
+    );
     assert_eq!(first_resource(&plan)["http"]["auth"]["bearer"], "{{secret.TOKEN}}");
 }
 
@@ -103,7 +123,10 @@ fn syntax_injection_skips_target() {
     for value in ["{{secret.TOKEN}}", "{secret.TOKEN}}{", "\", \"b\": \"", "a\nb"] {
         assert_eq!(plan_with_label(value, monitors).skipped.len(), 1, "{value}");
     }
-    assert_eq!(build_plan("- targets: ['a.test/?{{secret.TOKEN}}']", "kind: Monitor").skipped.len(), 1);
+    assert_eq!(
+        build_plan("- targets: ['a.test/?{{secret.TOKEN}}']", "kind: Monitor").skipped.len(),
+        1
+    );
 }
 
 #[test]

@@ -45,8 +45,15 @@ allow = ["127.0.0.0/8"]
 "#,
             state = toml_string(&dir.join("state").display().to_string()),
         );
-        std::fs::write(&config_path, text).with_context(|| format!("writing {}", config_path.display()))?;
-        Ok(Self { fleet: fleet.clone(), name, region: region.to_owned(), config_path, process: None })
+        std::fs::write(&config_path, text)
+            .with_context(|| format!("writing {}", config_path.display()))?;
+        Ok(Self {
+            fleet: fleet.clone(),
+            name,
+            region: region.to_owned(),
+            config_path,
+            process: None,
+        })
     }
 
     /// Sets the binary to use the next time the agent starts.

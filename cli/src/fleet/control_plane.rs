@@ -74,7 +74,8 @@ allow = ["127.0.0.0/8"]
             keys = toml_string(&dir.join("keys").display().to_string()),
         );
 
-        std::fs::write(&config_path, text).with_context(|| format!("writing {}", config_path.display()))?;
+        std::fs::write(&config_path, text)
+            .with_context(|| format!("writing {}", config_path.display()))?;
         let fleet = fleet.clone();
         let name = name.to_owned();
         let roles = roles.map(str::to_owned);
@@ -120,7 +121,8 @@ allow = ["127.0.0.0/8"]
         let arguments: Vec<&str> = arguments.iter().copied().chain(["--config", &config]).collect();
 
         let mut merged_env = self.fleet.control_plane_env.clone();
-        merged_env.extend(env.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        merged_env
+            .extend(env.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
         let binary = &self.fleet.binaries.control_plane;
         let log = self.fleet.log_path(&name);
         let status = Process::start(&name, binary, &arguments, &merged_env, &log)?.wait().await?;

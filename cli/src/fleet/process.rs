@@ -44,8 +44,7 @@ impl Process {
         log: &Path,
     ) -> Result<Self> {
         if let Some(dir) = log.parent() {
-            std::fs::create_dir_all(dir)
-                .with_context(|| format!("making {}", dir.display()))?;
+            std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
         }
         let output = OpenOptions::new()
             .create(true)
@@ -148,7 +147,9 @@ mod tests {
     #[tokio::test]
     async fn terminate_and_kill_stop_process() {
         let dir = tempfile::tempdir().expect("a folder");
-        assert!(spawn_shell("exec tail -f /dev/null", dir.path()).terminate().await.expect("ended"));
+        assert!(
+            spawn_shell("exec tail -f /dev/null", dir.path()).terminate().await.expect("ended")
+        );
         let process = spawn_shell("exec tail -f /dev/null", dir.path());
         let id = process.id().expect("runs");
         process.kill().await.expect("killed");

@@ -4,7 +4,7 @@ use crate::client::{Client, Monitor};
 use crate::code::kind::{Kind, rename_field};
 use crate::code::read::Resource;
 use crate::monitors::LabelFilter;
-use crate::session::{not_found, decode_response};
+use crate::session::{decode_response, not_found};
 use anyhow::{Result, anyhow, bail};
 use hyperverge_api_types::NewNamedSecret;
 use hyperverge_protocol::json::{Document, Draft};
@@ -23,15 +23,22 @@ pub(super) struct Candidate {
 
 pub(super) async fn fetch_stored(client: &Client, labels: &LabelFilter) -> Result<Vec<Candidate>> {
     let candidate = |spec: Value| {
-        Ok(Candidate { name: decode_response::<Monitor>(&spec)?.spec.name, location: String::new(), spec })
+        Ok(Candidate {
+            name: decode_response::<Monitor>(&spec)?.spec.name,
+            location: String::new(),
+            spec,
+        })
     };
     labels.fetch_matching(client).await?.into_iter().map(candidate).collect()
 }
 
 /// Extracts the monitors and secrets from `resources`.
-pub(super) fn from_resources(resources: Vec<Resource>) -> Result<(Vec<Candidate>, Vec<NewNamedSecret>)> {
-    let (secrets, others): (Vec<_>, Vec<_>) =
-        resources.into_iter().partition(|resource| Kind::from_resource(&resource.fields) == Some(Kind::Secret));
+pub(super) fn from_resources(
+    resources: Vec<Resource>,
+) -> Result<(Vec<Candidate>, Vec<NewNamedSecret>)> {
+    let (secrets, others): (Vec<_>, Vec<_>) = resources
+        .into_iter()
+        .partition(|resource| Kind::from_resource(&resource.fields) == Some(Kind::Secret));
     let parse_secret = |Resource { location, mut fields }: Resource| {
         if let Some(fields) = fields.as_object_mut() {
             fields.retain(|name, _| ["name", "hosts", "value", "source"].contains(&name.as_str()));
@@ -39,13 +46,19 @@ pub(super) fn from_resources(resources: Vec<Resource>) -> Result<(Vec<Candidate>
         let invalid_secret = || {
             anyhow!("{location}: a secret needs `name`, a list of `hosts`, and a `value` in quotes")
         };
-        let draft =
-            Document::parse(fields.to_string().as_bytes()).ok().and_then(|document| document.draft().ok());
-        draft.and_then(|draft: Draft<NewNamedSecret>| draft.into_result(Vec::new()).ok()).ok_or_else(invalid_secret)
+        let draft = Document::parse(fields.to_string().as_bytes())
+            .ok()
+            .and_then(|document| document.draft().ok());
+        draft
+            .and_then(|draft: Draft<NewNamedSecret>| draft.into_result(Vec::new()).ok())
+            .ok_or_else(invalid_secret)
     };
 
     let monitors = others.into_iter().filter_map(|resource| to_candidate(resource).transpose());
-    Ok((monitors.collect::<Result<_>>()?, secrets.into_iter().map(parse_secret).collect::<Result<_>>()?))
+    Ok((
+        monitors.collect::<Result<_>>()?,
+        secrets.into_iter().map(parse_secret).collect::<Result<_>>()?,
+    ))
 }
 
 /// Selects the monitors that match one of `names` or all of `labels`. If both are empty, all
@@ -61,7 +74,8 @@ pub(super) fn select(
     };
 
     let available: BTreeSet<_> = candidates.iter().flat_map(keys).collect();
-    let requested: BTreeSet<_> = names.iter().map(|name| Kind::Monitor.normalise_name(name)).collect();
+    let requested: BTreeSet<_> =
+        names.iter().map(|name| Kind::Monitor.normalise_name(name)).collect();
     if let Some(name) = requested.difference(&available).next() {
         return Err(not_found(&format!("there is no monitor called {name}")).into());
     }
@@ -74,12 +88,15 @@ pub(super) fn select(
 
     let uses_labels = names.is_empty() || !labels.is_empty();
     candidates.retain(|candidate| {
-        (uses_labels && labels.matches(&candidate.spec)) || keys(candidate).any(|key| requested.contains(&key))
+        (uses_labels && labels.matches(&candidate.spec))
+            || keys(candidate).any(|key| requested.contains(&key))
     });
     Ok(candidates)
 }
 
-fn to_candidate(Resource { location, fields: mut spec, .. }: Resource) -> Result<Option<Candidate>> {
+fn to_candidate(
+    Resource { location, fields: mut spec, .. }: Resource,
+) -> Result<Option<Candidate>> {
     match Kind::from_resource(&spec) {
         Some(Kind::Monitor) => {}
         Some(_) => return Ok(None),
@@ -112,11 +129,14 @@ mod tests {
 ";
 
     fn select_specs(text: &str, names: &[&str], labels: &[&str]) -> Result<Vec<Value>> {
-        let to_strings = |values: &[&str]| values.iter().map(ToString::to_string).collect::<Vec<_>>();
+        let to_strings =
+            |values: &[&str]| values.iter().map(ToString::to_string).collect::<Vec<_>>();
         let dir = tempfile::tempdir()?;
         std::fs::write(dir.path().join("all.yaml"), text)?;
-        let (candidates, _) = from_resources(crate::code::read::load_resources(&[dir.path().to_owned()])?)?;
-        let selected = select(candidates, &to_strings(names), &LabelFilter::parse(&to_strings(labels))?)?;
+        let (candidates, _) =
+            from_resources(crate::code::read::load_resources(&[dir.path().to_owned()])?)?;
+        let selected =
+            select(candidates, &to_strings(names), &LabelFilter::parse(&to_strings(labels))?)?;
         Ok(selected.into_iter().map(|candidate| candidate.spec).collect())
     }
 
@@ -135,6 +155,9 @@ mod tests {
         assert!(select_specs(RESOURCES_YAML, &["shop", "hook"], &[]).is_err());
         assert!(select_specs(RESOURCES_YAML, &["shop"], &["tier=2"]).is_err());
         assert!(select_specs("kind: Channel", &[], &[]).is_err());
-        assert!(select_specs(&format!("{RESOURCES_YAML}- {{ kind: Monitr, name: api }}"), &[], &[]).is_err());
+        assert!(
+            select_specs(&format!("{RESOURCES_YAML}- {{ kind: Monitr, name: api }}"), &[], &[])
+                .is_err()
+        );
     }
 }

@@ -41,7 +41,9 @@ fn monitor_test_case(item: &TestedMonitor) -> String {
     let reasons = reasons(item).join("\n");
     let content = match TestStatus::from_result(item) {
         TestStatus::Up => String::new(),
-        TestStatus::Failed => element("failure", &format!("{}: {}", status_label(item), item.target), &reasons),
+        TestStatus::Failed => {
+            element("failure", &format!("{}: {}", status_label(item), item.target), &reasons)
+        }
         TestStatus::Skipped => element("skipped", &reasons, ""),
     };
     let duration_ms = |result: &CheckResult| result.ended_at.0.saturating_sub(result.started_at.0);

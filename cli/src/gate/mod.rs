@@ -108,7 +108,8 @@ pub(crate) async fn find_failing_monitors(
 
 async fn run_test(options: &Options, report: &mut Report) -> Result<()> {
     let client = client()?;
-    let selection = Selection::resolve(&client, &options.selection, options.base_url.as_deref()).await?;
+    let selection =
+        Selection::resolve(&client, &options.selection, options.base_url.as_deref()).await?;
     let progress = Progress { output: options.output };
     let round = async || run_round(&client, &selection, progress, report).await;
     repeat_rounds(options.duration, options.every, round).await
@@ -160,13 +161,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn rounds_repeat_until_deadline_or_failure() {
-        for (seconds, failing_round, expected) in [(None, 0, 1), (Some(25), 0, 4), (Some(25), 2, 2)] {
+        for (seconds, failing_round, expected) in [(None, 0, 1), (Some(25), 0, 4), (Some(25), 2, 2)]
+        {
             let mut rounds = 0;
             let round = async || {
                 rounds += 1;
                 Ok(rounds != failing_round)
             };
-            repeat_rounds(seconds.map(Duration::from_secs), Duration::from_secs(10), round).await.unwrap();
+            repeat_rounds(seconds.map(Duration::from_secs), Duration::from_secs(10), round)
+                .await
+                .unwrap();
             assert_eq!(rounds, expected);
         }
     }

@@ -21,7 +21,8 @@ impl Progress {
         let width = total.to_string().len();
         let TestedMonitor { name, target, .. } = item;
         self.print_line(
-            format!("[{number:width$}/{total}] {:8}  {name}  {target}", status_label(item)).trim_end(),
+            format!("[{number:width$}/{total}] {:8}  {name}  {target}", status_label(item))
+                .trim_end(),
         );
         for reason in reasons(item) {
             self.print_line(&format!("    {reason}"));
@@ -32,7 +33,9 @@ impl Progress {
         let Counts { up, failed, skipped } = report.counts();
         let result = if report.passed { "passed" } else { "failed" };
         let round = report.rounds;
-        self.print_line(&format!("Round {round} {result}: {up} up, {failed} not up, {skipped} skipped"));
+        self.print_line(&format!(
+            "Round {round} {result}: {up} up, {failed} not up, {skipped} skipped"
+        ));
     }
 
     /// Prints a progress line. With JSON or YAML output it goes to standard error, leaving standard

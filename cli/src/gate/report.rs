@@ -23,7 +23,8 @@ pub(super) struct Counts {
 
 impl Report {
     pub(super) fn counts(&self) -> Counts {
-        let count = |state| self.items.iter().filter(|item| TestStatus::from_result(item) == state).count();
+        let count =
+            |state| self.items.iter().filter(|item| TestStatus::from_result(item) == state).count();
         Counts {
             up: count(TestStatus::Up),
             failed: count(TestStatus::Failed),

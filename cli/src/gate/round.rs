@@ -1,7 +1,7 @@
 //! Sends one test request and verifies that the streamed response is complete.
 
 use crate::client::{Client, ClientError, RetryPolicy};
-use crate::session::{not_found, decode_response};
+use crate::session::{decode_response, not_found};
 use anyhow::Result;
 use hyperverge_api_types::{NewTest, TestResult, TestedMonitor};
 use serde_json::json;
@@ -24,7 +24,10 @@ pub(super) async fn send(
         Err(error) => parse_error = Some(error),
     };
 
-    match client.post_streaming("tests", &json!(request), RetryPolicy::DEPLOYMENT_GATE, on_line).await {
+    match client
+        .post_streaming("tests", &json!(request), RetryPolicy::DEPLOYMENT_GATE, on_line)
+        .await
+    {
         Err(error) if error.is_unknown_path() => {
             Err(not_found("this control plane is too old for `hyperverge test`; upgrade it"))
         }
@@ -33,7 +36,9 @@ pub(super) async fn send(
 
     match parse_error {
         Some(error) => Err(error),
-        None if received == 0 || Some(received) != expected => Err(ClientError::IncompleteResponse.into()),
+        None if received == 0 || Some(received) != expected => {
+            Err(ClientError::IncompleteResponse.into())
+        }
         None => Ok(()),
     }
 }
@@ -60,7 +65,10 @@ mod tests {
         let item = json!({ "name": "shop", "target": "", "errors": [], "skipped": "paused" });
         let item_line = json!({ "total": 2, "items": [item] });
         let empty_line = json!({ "total": 2, "items": [] });
-        assert_eq!(count_results(format!("{empty_line}\n{item_line}\n{item_line}\n")).await.unwrap(), 2);
+        assert_eq!(
+            count_results(format!("{empty_line}\n{item_line}\n{item_line}\n")).await.unwrap(),
+            2
+        );
         for lines in [
             String::new(),
             format!("{empty_line}\n"),

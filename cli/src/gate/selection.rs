@@ -5,7 +5,7 @@ use crate::client::Client;
 use crate::code::read;
 use crate::monitors::LabelFilter;
 use anyhow::Result;
-use hyperverge_api_types::{NewNamedSecret, NewTest, MAX_TESTED_MONITORS, TestedMonitor};
+use hyperverge_api_types::{MAX_TESTED_MONITORS, NewNamedSecret, NewTest, TestedMonitor};
 use hyperverge_control_core::secrets::named;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -49,8 +49,11 @@ impl Selection {
         let Options { names, file, .. } = options;
         let mut selection = if file.is_empty() {
             let filter = if names.is_empty() { &labels } else { &LabelFilter::default() };
-            let chosen =
-                candidates::select(candidates::fetch_stored(client, filter).await?, names, &labels)?;
+            let chosen = candidates::select(
+                candidates::fetch_stored(client, filter).await?,
+                names,
+                &labels,
+            )?;
             Self::from_names(chosen.into_iter().map(|candidate| candidate.name).collect())
         } else {
             let (monitors, secrets) = candidates::from_resources(read::load_resources(file)?)?;
@@ -79,7 +82,10 @@ impl Selection {
             let size = spec.to_string().len();
             request_bytes += size;
             match selection.requests.last_mut() {
-                Some(last) if last.specs.len() < MAX_TESTED_MONITORS && request_bytes <= MAX_REQUEST_BYTES => {
+                Some(last)
+                    if last.specs.len() < MAX_TESTED_MONITORS
+                        && request_bytes <= MAX_REQUEST_BYTES =>
+                {
                     last.specs.push(spec);
                 }
                 _ => {
@@ -91,7 +97,8 @@ impl Selection {
 
         for request in &mut selection.requests {
             let serialised: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
-            let used: BTreeSet<String> = serialised.iter().flat_map(|text| named::referenced_names(text)).collect();
+            let used: BTreeSet<String> =
+                serialised.iter().flat_map(|text| named::referenced_names(text)).collect();
             let is_used =
                 |secret: &&NewNamedSecret| used.contains(&secret.name.trim().to_ascii_lowercase());
             request.secrets = secrets.iter().filter(is_used).cloned().collect();
@@ -117,7 +124,11 @@ mod tests {
     #[test]
     fn large_selection_is_split_by_count_and_size() {
         let sizes = |selection: Selection| -> Vec<_> {
-            selection.requests.iter().map(|request| request.monitors.len() + request.specs.len()).collect()
+            selection
+                .requests
+                .iter()
+                .map(|request| request.monitors.len() + request.specs.len())
+                .collect()
         };
         let with_specs = |count, bytes| {
             let spec = json!({ "http": { "body": "x".repeat(bytes) } });

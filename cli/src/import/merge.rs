@@ -44,8 +44,11 @@ pub(super) fn merge(base_fingerprints: Option<&str>, current: &Value, new: &Valu
         let matches_base = |value: Option<&Value>| {
             value.map(fingerprint).as_deref() == base.get(name.as_str()).copied()
         };
-        let is_edited =
-            if base_fingerprints.is_some() { !matches_base(local) } else { incoming.is_none() && path[0] != "http" };
+        let is_edited = if base_fingerprints.is_some() {
+            !matches_base(local)
+        } else {
+            incoming.is_none() && path[0] != "http"
+        };
         match is_edited {
             _ if local == incoming => {}
             true if matches_base(incoming) => {}
@@ -71,7 +74,8 @@ fn leaf_values(resource: &Value) -> BTreeMap<Vec<&str>, &Value> {
     let mut leaves = BTreeMap::new();
     let mut stack = vec![(Vec::new(), resource)];
     while let Some((path, value)) = stack.pop() {
-        let is_atomic = path.last().is_some_and(|last| *last == "auth" || FREE_FORM_FIELDS.contains(last));
+        let is_atomic =
+            path.last().is_some_and(|last| *last == "auth" || FREE_FORM_FIELDS.contains(last));
         match value.as_object() {
             Some(fields) if !is_atomic => stack.extend(
                 fields.iter().map(|(key, child)| ([&path[..], &[key.as_str()]].concat(), child)),

@@ -38,9 +38,10 @@ pub(crate) async fn run(command: Command) -> Result<()> {
             (disk::import_blackbox(&[vec![path], more].concat())?, into)
         }
         Command::Curl { options, into } => (curl::import(&options)?, into),
-        Command::Urls { file, into } => {
-            (urls::convert(&decode_text(&source::read_bytes(&file)?), &file.to_string_lossy())?, into)
-        }
+        Command::Urls { file, into } => (
+            urls::convert(&decode_text(&source::read_bytes(&file)?), &file.to_string_lossy())?,
+            into,
+        ),
         Command::Openapi { file, options, mut into } => {
             let (root, location) = source::load_document(&file).await?;
             into.confirm.extend(options.base_url.clone());
@@ -61,7 +62,8 @@ pub(crate) async fn run(command: Command) -> Result<()> {
                 options.prefix.clone(),
             );
             return import_incrementally(identity, &options, into, |merged_options| {
-                let environments = merged_options.environments.iter().map(|file| disk::read_document(file));
+                let environments =
+                    merged_options.environments.iter().map(|file| disk::read_document(file));
                 postman::convert(&root, &environments.collect::<Result<Vec<_>>>()?, merged_options)
             })
             .await;

@@ -58,7 +58,10 @@ impl OutputFile {
             return text;
         }
         let pause_comment = self.pause_reason.iter().map(|reason| {
-            format!("{PAUSE_COMMENT_PREFIX}{}\n", print::sanitise(reason).replace(['\n', '\u{2028}', '\u{2029}'], " "))
+            format!(
+                "{PAUSE_COMMENT_PREFIX}{}\n",
+                print::sanitise(reason).replace(['\n', '\u{2028}', '\u{2029}'], " ")
+            )
         });
         pause_comment
             .chain(
@@ -73,7 +76,9 @@ impl OutputFile {
 /// Prints the skipped items and warnings. Fails if no monitors could be imported.
 pub(super) fn print_report(imported: &ImportOutput) -> Result<()> {
     for (label, lines) in [("not imported", &imported.omissions), ("warning", &imported.warnings)] {
-        lines.iter().for_each(|(source, message)| stderr_line(&format!("{label}: {source}: {message}")));
+        lines
+            .iter()
+            .for_each(|(source, message)| stderr_line(&format!("{label}: {source}: {message}")));
     }
     ensure!(imported.has_monitors(), "found no monitor that can be imported");
     Ok(())
@@ -91,10 +96,16 @@ pub(super) fn build_files(imported: &ImportOutput, dir: Option<&Path>) -> Vec<Ou
 }
 
 /// Writes the files to `dir`, or prints them if `dir` is `None`.
-pub(super) fn write(imported: &ImportOutput, files: &[OutputFile], dir: Option<&Path>) -> Result<()> {
+pub(super) fn write(
+    imported: &ImportOutput,
+    files: &[OutputFile],
+    dir: Option<&Path>,
+) -> Result<()> {
     let mut variables = BTreeSet::new();
     for file in files {
-        for_each_string(&mut file.fields.clone(), &mut |text| variables.extend(required_variables(text)));
+        for_each_string(&mut file.fields.clone(), &mut |text| {
+            variables.extend(required_variables(text))
+        });
     }
 
     match dir {
@@ -116,7 +127,9 @@ fn save(dir: &Path, file: &OutputFile) -> Result<()> {
     let text = file.render();
     match std::fs::read(&path) {
         Ok(existing) if existing == text.as_bytes() => return Ok(()),
-        Ok(_) if file.previous.is_none() => stderr_line(&format!("overwritten: {}", path.display())),
+        Ok(_) if file.previous.is_none() => {
+            stderr_line(&format!("overwritten: {}", path.display()))
+        }
         _ => {}
     }
 

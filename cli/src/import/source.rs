@@ -2,7 +2,7 @@
 
 use crate::client;
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use hyperverge_import::openapi::{MAX_BUNDLE_BYTES, Bundle};
+use hyperverge_import::openapi::{Bundle, MAX_BUNDLE_BYTES};
 use serde_json::Value;
 use std::io::Read;
 use std::path::Path;
@@ -22,7 +22,11 @@ pub(super) fn read_bytes(path: &Path) -> Result<Vec<u8>> {
         _ => std::fs::File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes)),
     };
     let length = result.with_context(|| format!("reading {}", path.display()))?;
-    ensure!(length <= MAX_BUNDLE_BYTES, "{} is longer than {MAX_BUNDLE_BYTES} bytes", path.display());
+    ensure!(
+        length <= MAX_BUNDLE_BYTES,
+        "{} is longer than {MAX_BUNDLE_BYTES} bytes",
+        path.display()
+    );
     Ok(bytes)
 }
 
@@ -38,7 +42,8 @@ pub(super) async fn load_document(source: &str) -> Result<(Value, Option<Url>)> 
     let http = client::http_client_builder(url.as_str(), DOWNLOAD_TIMEOUT)
         .redirect(reqwest::redirect::Policy::none())
         .build()?;
-    let (content, url) = download(&http, url).await.with_context(|| format!("reading {redacted_url}"))?;
+    let (content, url) =
+        download(&http, url).await.with_context(|| format!("reading {redacted_url}"))?;
     let mut bundle = Bundle::new(&content, url.clone()).context(redacted_url)?;
 
     while let Some(file) = bundle.next_file() {
@@ -65,7 +70,9 @@ fn load_from_disk(path: &Path) -> Result<Value> {
         // Resolve symbolic links first, because they could point outside the document's directory.
         let content = match file.to_file_path().ok().and_then(|path| path.canonicalize().ok()) {
             None => Err(anyhow!("it does not exist")),
-            Some(resolved) if resolved.starts_with(&dir) && resolved.is_file() => Ok(read_bytes(&resolved)?),
+            Some(resolved) if resolved.starts_with(&dir) && resolved.is_file() => {
+                Ok(read_bytes(&resolved)?)
+            }
             Some(_) => Err(anyhow!("it is not a file below the folder of the document")),
         };
         bundle.add(&file, content)?;
@@ -86,8 +93,10 @@ async fn download(http: &reqwest::Client, mut url: Url) -> Result<(Vec<u8>, Url)
         // Strip the URL from errors, because it may contain a password.
         let mut response = request.send().await.map_err(reqwest::Error::without_url)?;
         let status = response.status();
-        let location =
-            response.headers().get("location").and_then(|header| url.join(header.to_str().ok()?).ok());
+        let location = response
+            .headers()
+            .get("location")
+            .and_then(|header| url.join(header.to_str().ok()?).ok());
         match location.filter(|_| status.is_redirection()) {
             Some(next) if next.origin() == url.origin() => url = next,
             Some(next) => bail!(MissingFileError(format!(

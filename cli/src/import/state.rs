@@ -2,7 +2,7 @@
 //! generated. The file is hidden so that `apply` skips it.
 
 use super::identity::ApiIdentity;
-use super::output::{OutputFile, FileStatus};
+use super::output::{FileStatus, OutputFile};
 use crate::print;
 use crate::session::to_yaml;
 use anyhow::{Context, Result, bail, ensure};
@@ -26,7 +26,7 @@ pub(super) struct ImportState {
     pub(super) prefix: String,
     /// The command-line options saved from previous imports.
     #[serde(rename = "choices")]
-saved_options: Map<String, Value>,
+    saved_options: Map<String, Value>,
     format: String,
     title: String,
     source: String,
@@ -41,14 +41,14 @@ saved_options: Map<String, Value>,
 pub(super) struct GeneratedMonitor {
     /// The name of the corresponding operation or request in the source document.
     #[serde(rename = "from")]
-pub(super) origin: String,
+    pub(super) origin: String,
     /// Hashes of the generated fields, from [`super::merge::fingerprints`].
     #[serde(rename = "fields")]
-pub(super) field_hashes: String,
+    pub(super) field_hashes: String,
     /// Whether `--try` paused the monitor because its test run failed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "failed_try")]
-pub(super) failed_test_run: bool,
+    pub(super) failed_test_run: bool,
 }
 
 impl ImportState {
@@ -60,7 +60,9 @@ impl ImportState {
         for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
             let path = entry.path();
             let file = entry.file_name().to_string_lossy().into_owned();
-            let Some(file_prefix) = file.strip_prefix(FILE_PREFIX).and_then(|rest| rest.strip_suffix(".yaml")) else {
+            let Some(file_prefix) =
+                file.strip_prefix(FILE_PREFIX).and_then(|rest| rest.strip_suffix(".yaml"))
+            else {
                 continue;
             };
             let parsed: Self = serde_json::from_value(disk::read_document(&path)?)
@@ -96,14 +98,19 @@ impl ImportState {
     }
 
     /// Merges `cli_options` into the saved options, and returns the result.
-    pub(super) fn merge_options<T: Serialize + DeserializeOwned>(&mut self, cli_options: &T) -> Result<T> {
+    pub(super) fn merge_options<T: Serialize + DeserializeOwned>(
+        &mut self,
+        cli_options: &T,
+    ) -> Result<T> {
         let is_set =
             |value: &Value| ![json!(null), json!(false), json!([]), json!({})].contains(value);
         for (name, value) in
             json!(cli_options).as_object().into_iter().flatten().filter(|(_, value)| is_set(value))
         {
             match (self.saved_options.get_mut(name), value) {
-                (Some(Value::Object(saved)), Value::Object(additions)) => saved.extend(additions.clone()),
+                (Some(Value::Object(saved)), Value::Object(additions)) => {
+                    saved.extend(additions.clone())
+                }
                 _ => drop(self.saved_options.insert(name.clone(), value.clone())),
             }
         }
@@ -132,7 +139,9 @@ impl ImportState {
                 self.monitors.iter().flat_map(|(name, monitor)| [name, &monitor.origin]).collect();
             let shared_count = imported
                 .monitors()
-                .filter(|monitor| known_names.contains(&monitor.name) || known_names.contains(&monitor.origin))
+                .filter(|monitor| {
+                    known_names.contains(&monitor.name) || known_names.contains(&monitor.origin)
+                })
                 .count();
             let title_changed = self.title != api.title;
             let servers_changed = self.servers.is_disjoint(&servers);
@@ -155,7 +164,8 @@ impl ImportState {
             let unconfirmed = servers
                 .difference(&self.servers)
                 .filter(|server| !confirmed.iter().any(|url| matches_server(url, server)));
-            let flags: Vec<String> = unconfirmed.map(|server| format!("--confirm {server}")).collect();
+            let flags: Vec<String> =
+                unconfirmed.map(|server| format!("--confirm {server}")).collect();
             ensure!(
                 flags.is_empty(),
                 "nothing was written, because the monitors would send their credentials to a new server or token URL. If that is right, add {}",

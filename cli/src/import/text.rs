@@ -25,14 +25,19 @@ pub(super) fn rewrite(old: &str, fields: &Value) -> String {
     let mut text = String::new();
     let mut replacement = None;
     for line in old.lines() {
-        if let Some((name, _)) = line.split_once(':').filter(|(name, _)| old_fields.get(name).is_some())
+        if let Some((name, _)) =
+            line.split_once(':').filter(|(name, _)| old_fields.get(name).is_some())
         {
             text.extend(replacement.take());
             replacement = (old_fields.get(name) != fields.get(name)).then(|| render_section(name));
         } else if line.starts_with('#') {
             text.extend(replacement.as_mut().map(std::mem::take));
         }
-        text.extend(if replacement.is_some() { extract_comment(line) } else { Some(format!("{line}\n")) });
+        text.extend(if replacement.is_some() {
+            extract_comment(line)
+        } else {
+            Some(format!("{line}\n"))
+        });
     }
 
     text.extend(replacement);

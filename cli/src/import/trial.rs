@@ -1,7 +1,7 @@
 //! Implements `--try`, which runs each new, enabled monitor once and pauses those that fail.
 
 use super::DestinationArgs;
-use super::output::{OutputFile, FileStatus};
+use super::output::{FileStatus, OutputFile};
 use crate::code::read::{self, Resource};
 use crate::gate;
 use crate::monitors::LabelFilter;
@@ -11,15 +11,20 @@ use anyhow::Result;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-pub(super) async fn run(files: &mut [OutputFile], DestinationArgs { into, tries }: &DestinationArgs) -> Result<()> {
+pub(super) async fn run(
+    files: &mut [OutputFile],
+    DestinationArgs { into, tries }: &DestinationArgs,
+) -> Result<()> {
     if !tries {
         return Ok(());
     }
 
     let client = client()?;
     let stored = LabelFilter::default().fetch_matching(&client).await?;
-    let active =
-        stored.iter().filter(|monitor| monitor["enabled"] != false).filter_map(|monitor| monitor["name"].as_str());
+    let active = stored
+        .iter()
+        .filter(|monitor| monitor["enabled"] != false)
+        .filter_map(|monitor| monitor["name"].as_str());
     let active: BTreeSet<&str> = active.collect();
 
     let needs_test = |file: &OutputFile| match file.status {
@@ -27,16 +32,21 @@ pub(super) async fn run(files: &mut [OutputFile], DestinationArgs { into, tries 
         FileStatus::FailedTestRun => true,
         FileStatus::Existing => false,
     };
-    let mut to_test: Vec<&mut OutputFile> =
-        files.iter_mut().filter(|file| file.fields["kind"] == "Monitor" && needs_test(file)).collect();
+    let mut to_test: Vec<&mut OutputFile> = files
+        .iter_mut()
+        .filter(|file| file.fields["kind"] == "Monitor" && needs_test(file))
+        .collect();
 
     let resources = to_test.iter().map(|file| {
         let mut fields = file.fields.clone();
         fields["enabled"] = json!(true);
         Resource { location: file.name.clone(), fields }
     });
-    let failures =
-        gate::find_failing_monitors(&client, read::resolve_in_dir(into.as_deref(), resources.collect())?).await?;
+    let failures = gate::find_failing_monitors(
+        &client,
+        read::resolve_in_dir(into.as_deref(), resources.collect())?,
+    )
+    .await?;
 
     for file in &mut to_test {
         match failures.get(file.monitor_name()) {

@@ -2,8 +2,8 @@
 //! removed monitors.
 
 use super::merge::{fingerprints, merge};
-use super::output::{OutputFile, FileStatus};
-use super::state::{ImportState, GeneratedMonitor};
+use super::output::{FileStatus, OutputFile};
+use super::state::{GeneratedMonitor, ImportState};
 use super::text;
 use crate::print::stderr_line;
 use hyperverge_import::{ImportOutput, ImportedMonitor};
@@ -12,7 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// Returns the files to write, and records their monitors in `state`.
-pub(super) fn plan_files(dir: &Path, state: &mut ImportState, imported: &ImportOutput) -> Vec<OutputFile> {
+pub(super) fn plan_files(
+    dir: &Path,
+    state: &mut ImportState,
+    imported: &ImportOutput,
+) -> Vec<OutputFile> {
     let mut previous = std::mem::take(&mut state.monitors);
     // If the user deleted all the files, start again from scratch.
     if !previous.keys().any(|name| OutputFile::path(dir, name).exists()) {
@@ -26,7 +30,11 @@ pub(super) fn plan_files(dir: &Path, state: &mut ImportState, imported: &ImportO
     let origins: BTreeSet<String> = monitors.iter().map(|monitor| monitor.origin.clone()).collect();
     // Detect renamed monitors by their origin or, failing that, by their request.
     let rename_key = |monitor: &GeneratedMonitor| {
-        if origins.contains(&monitor.origin) { monitor.origin.clone() } else { request_fingerprint(&monitor.field_hashes) }
+        if origins.contains(&monitor.origin) {
+            monitor.origin.clone()
+        } else {
+            request_fingerprint(&monitor.field_hashes)
+        }
     };
     let mut old_names: BTreeMap<String, String> =
         unmatched.map(|(name, monitor)| (rename_key(monitor), name.clone())).collect();
@@ -35,12 +43,15 @@ pub(super) fn plan_files(dir: &Path, state: &mut ImportState, imported: &ImportO
     for monitor in monitors {
         let field_hashes = fingerprints(&monitor.resource);
         let previous_entry = previous.remove_entry(&monitor.name).or_else(|| {
-            let name =
-                old_names.remove(&monitor.origin).or_else(|| old_names.remove(&request_fingerprint(&field_hashes)))?;
+            let name = old_names
+                .remove(&monitor.origin)
+                .or_else(|| old_names.remove(&request_fingerprint(&field_hashes)))?;
             previous.remove_entry(&name)
         });
-        let failed_test_run = previous_entry.as_ref().is_some_and(|(_, entry)| entry.failed_test_run);
-        let generated = GeneratedMonitor { origin: monitor.origin.clone(), field_hashes, failed_test_run };
+        let failed_test_run =
+            previous_entry.as_ref().is_some_and(|(_, entry)| entry.failed_test_run);
+        let generated =
+            GeneratedMonitor { origin: monitor.origin.clone(), field_hashes, failed_test_run };
         let name = monitor.name.clone();
         match update_file(dir, monitor, previous_entry.as_ref(), is_reimport) {
             Some(file) => {
@@ -102,7 +113,10 @@ fn update_file(
     };
 
     let Some(current) = text::parse_resource(&old) else {
-        stderr_line(&format!("not written: {}: it must be valid YAML with one resource", path.display()));
+        stderr_line(&format!(
+            "not written: {}: it must be valid YAML with one resource",
+            path.display()
+        ));
         return None;
     };
     if previous.is_none() && current["labels"]["api"] != resource["labels"]["api"] {
@@ -113,7 +127,8 @@ fn update_file(
         return None;
     }
 
-    let mut merged = merge(previous.map(|(_, entry)| entry.field_hashes.as_str()), &current, &resource);
+    let mut merged =
+        merge(previous.map(|(_, entry)| entry.field_hashes.as_str()), &current, &resource);
     if merged.fields["name"] != current["name"] {
         merged.fields["renamed_from"] = current["name"].clone();
         merged.changed.retain(|field| field != "name");
@@ -138,7 +153,9 @@ fn update_file(
     if let Some(target) = resource["target"].as_str()
         && merged.conflicts.iter().any(|field| field == "target")
     {
-        stderr_line(&format!("warning: {name}: its edited target stays, but the source has {target}"));
+        stderr_line(&format!(
+            "warning: {name}: its edited target stays, but the source has {target}"
+        ));
     }
 
     let is_paused = merged.fields["enabled"] == false;
@@ -147,7 +164,10 @@ fn update_file(
     } else {
         FileStatus::Existing
     };
-    Some(OutputFile { previous: Some((old_name, old)), ..OutputFile::new(name, merged.fields, status) })
+    Some(OutputFile {
+        previous: Some((old_name, old)),
+        ..OutputFile::new(name, merged.fields, status)
+    })
 }
 
 /// Pauses a monitor that the import no longer generates. This preserves its history, and doesn't
@@ -179,7 +199,8 @@ fn warn_about_untracked_files(dir: &Path, state: &ImportState) {
         if !stem.starts_with(&state.prefix) || state.monitors.contains_key(&*stem) {
             continue;
         }
-        let fields = std::fs::read_to_string(&path).ok().and_then(|text| text::parse_resource(&text));
+        let fields =
+            std::fs::read_to_string(&path).ok().and_then(|text| text::parse_resource(&text));
         if fields.is_some_and(|resource| {
             resource["labels"]["api"] == state.prefix.as_str() && resource["enabled"] != false
         }) {

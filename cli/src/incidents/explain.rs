@@ -1,7 +1,9 @@
 //! The `hyperverge incidents explain` command.
 
 use super::IncidentArgs;
-use crate::explained::{print_checks, print_confirmations, print_group, print_notifications, print_votes};
+use crate::explained::{
+    print_checks, print_confirmations, print_group, print_notifications, print_votes,
+};
 use crate::print;
 use anyhow::Result;
 use hyperverge_api_types::{ExplainedDecision, IncidentExplanation};

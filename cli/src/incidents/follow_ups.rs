@@ -14,7 +14,9 @@ pub(super) fn print_follow_ups(follow_ups: &IncidentFollowUps) {
     if let Some(ActiveSuppression { kind, name, until, .. }) = &follow_ups.suppression {
         print::line(&format!("Suppressed until {until} ({kind}: {name})"));
     }
-    for (name, follow_up) in [("Escalation", &follow_ups.escalation), ("Reminder", &follow_ups.reminder)] {
+    for (name, follow_up) in
+        [("Escalation", &follow_ups.escalation), ("Reminder", &follow_ups.reminder)]
+    {
         let Some(FollowUp { at, channels, disabled_channels, route, step }) = follow_up else {
             continue;
         };

@@ -41,7 +41,14 @@ pub(super) async fn run(options: Options) -> Result<()> {
 
 fn print_table(page: &Page<Incident>) {
     let to_row = |incident: &Incident| {
-        row![incident.id, incident.state, incident.severity, incident.scope, incident.started_at, incident.summary]
+        row![
+            incident.id,
+            incident.state,
+            incident.severity,
+            incident.scope,
+            incident.started_at,
+            incident.summary
+        ]
     };
     let rows: Vec<_> = page.items.iter().map(to_row).collect();
     print::table(&["ID", "STATE", "SEVERITY", "SCOPE", "STARTED", "SUMMARY"], &rows);

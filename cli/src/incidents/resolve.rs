@@ -6,5 +6,8 @@ use serde_json::json;
 
 pub(super) async fn run(args: IncidentArgs) -> Result<()> {
     let (client, incident_path) = args.incident.resolve().await?;
-    args.output.print(&client.post(&format!("{incident_path}/resolve"), &json!({})).await?, show::print_incident)
+    args.output.print(
+        &client.post(&format!("{incident_path}/resolve"), &json!({})).await?,
+        show::print_incident,
+    )
 }

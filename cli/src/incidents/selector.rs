@@ -1,7 +1,7 @@
 //! Resolves an incident argument, which is either an incident ID or a monitor name.
 
 use crate::client::{Client, Incident, Page};
-use crate::session::{client, validate_path_segment, resolve_monitor_id, not_found};
+use crate::session::{client, not_found, resolve_monitor_id, validate_path_segment};
 use anyhow::{Result, bail};
 
 /// Number of hexadecimal digits in an ID.
@@ -19,8 +19,11 @@ impl IncidentSelector {
     pub(super) async fn resolve(&self) -> Result<(Client, String)> {
         let client = client()?;
         let id_or_name = validate_path_segment(&self.incident)?;
-        let id =
-            if is_id(id_or_name) { id_or_name.to_owned() } else { find_open_incident(&client, id_or_name).await? };
+        let id = if is_id(id_or_name) {
+            id_or_name.to_owned()
+        } else {
+            find_open_incident(&client, id_or_name).await?
+        };
         Ok((client, format!("incidents/{id}")))
     }
 }
@@ -44,12 +47,17 @@ async fn find_open_incident(client: &Client, name: &str) -> Result<String> {
         [incident] => Ok(incident.id.to_string()),
         [] => {
             let history: Page<Incident> = client.get(&format!("{list_path}&limit=1")).await?;
-            let hint = history.items.first().map(|incident| format!("; its newest one is {}", incident.id));
+            let hint = history
+                .items
+                .first()
+                .map(|incident| format!("; its newest one is {}", incident.id));
             let detail = format!("{name} has no open incident{}", hint.unwrap_or_default());
             Err(not_found(&detail).into())
         }
         incidents => {
-            let describe = |incident: &Incident| format!("  {}  {}  {}", incident.id, incident.state, incident.summary);
+            let describe = |incident: &Incident| {
+                format!("  {}  {}  {}", incident.id, incident.state, incident.summary)
+            };
             let lines = incidents.iter().map(describe).collect::<Vec<_>>().join("\n");
             bail!("{name} has {} open incidents; give the id of one:\n{lines}", incidents.len())
         }

@@ -45,7 +45,8 @@ pub(super) async fn unsilence(args: IncidentArgs) -> Result<()> {
     let (client, path) = args.incident.resolve().await?;
     let incident: Incident = client.get(&path).await?;
     let follow_ups_path = format!("{path}/follow-ups");
-    let Some(suppression) = client.get::<IncidentFollowUps>(&follow_ups_path).await?.suppression else {
+    let Some(suppression) = client.get::<IncidentFollowUps>(&follow_ups_path).await?.suppression
+    else {
         bail!("the incident is not silenced");
     };
 

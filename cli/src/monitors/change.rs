@@ -91,7 +91,8 @@ pub(super) async fn delete(monitor: &str) -> Result<()> {
 pub(super) async fn check(monitor: &str, output: Output) -> Result<ExitCode> {
     let client = client()?;
     let id = resolve_monitor_id(&client, monitor).await?;
-    crate::check::request_and_print(&client, &format!("monitors/{id}/check"), &json!({}), output).await
+    crate::check::request_and_print(&client, &format!("monitors/{id}/check"), &json!({}), output)
+        .await
 }
 
 pub(super) fn print_saved(monitor: &Monitor) {

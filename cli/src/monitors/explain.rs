@@ -1,6 +1,8 @@
 //! The `hyperverge monitors explain` command.
 
-use crate::explained::{print_checks, print_confirmations, print_group, print_notifications, print_votes};
+use crate::explained::{
+    print_checks, print_confirmations, print_group, print_notifications, print_votes,
+};
 use crate::print;
 use crate::session::{Output, client, encode_query_value, resolve_monitor_id};
 use anyhow::Result;
@@ -32,7 +34,10 @@ fn print_explanation(explanation: &MomentExplanation) {
     let at = explanation.at;
     print::line(&match explanation.source.known() {
         Some(ExplanationSource::Stored) => {
-            format!("State at {at}, from the decision at {}", print::display_or_empty(&explanation.decided_at))
+            format!(
+                "State at {at}, from the decision at {}",
+                print::display_or_empty(&explanation.decided_at)
+            )
         }
         Some(ExplanationSource::Rebuilt) => format!("State at {at}, rebuilt from"),
         Some(ExplanationSource::Forgotten) => format!("The results of {at} are deleted"),

@@ -45,10 +45,13 @@ impl LabelFilter {
             _ => name.clone(),
         });
         let path = if self.is_empty() {
-"monitors".to_owned()
-} else {
-format!("monitors?label={}", encode_query_value(&query_labels.collect::<Vec<_>>().join(",")))
-};
+            "monitors".to_owned()
+        } else {
+            format!(
+                "monitors?label={}",
+                encode_query_value(&query_labels.collect::<Vec<_>>().join(","))
+            )
+        };
 
         let mut monitors = Paginator::new(client, &path).fetch_all_json().await?;
         monitors.retain(|monitor| self.matches(monitor));

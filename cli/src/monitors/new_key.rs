@@ -8,7 +8,8 @@ use serde_json::json;
 
 pub(super) async fn run(monitor: &str, output: Output) -> Result<()> {
     let client = client()?;
-    let path = format!("monitors/{}/heartbeat/rotate-key", resolve_monitor_id(&client, monitor).await?);
+    let path =
+        format!("monitors/{}/heartbeat/rotate-key", resolve_monitor_id(&client, monitor).await?);
     let response = client.post(&path, &json!({})).await?;
     output.print(&response, |rotated: &NewHeartbeatUrl| print::line(&rotated.url))
 }

@@ -14,8 +14,11 @@ pub(super) async fn run(monitor: &str, output: Output) -> Result<()> {
 }
 
 fn print_table(references: &MonitorReferences) {
-    let rows: Vec<_> =
-        references.items.iter().map(|reference| row![reference.kind, reference.name, reference.id]).collect();
+    let rows: Vec<_> = references
+        .items
+        .iter()
+        .map(|reference| row![reference.kind, reference.name, reference.id])
+        .collect();
     print::table(&["KIND", "NAME", "ID"], &rows);
     if references.truncated {
         print::line("More monitors depend on it.");

@@ -39,7 +39,8 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let outcome = (!outcome.is_empty()).then(|| outcome.join(","));
     let filters = [("region", region), ("outcome", outcome), ("from", since), ("to", until)];
     let path = with_query(&format!("monitors/{id}/results"), filters);
-    let Page { items, next_cursor }: Page<Value> = Paginator::new(&client, &path).fetch_up_to(limit).await?;
+    let Page { items, next_cursor }: Page<Value> =
+        Paginator::new(&client, &path).fetch_up_to(limit).await?;
     options.output.print(
         &json!({ "items": items, "next_cursor": next_cursor }),
         |page: &Page<CheckResult>| {
@@ -50,7 +51,13 @@ pub(super) async fn run(options: Options) -> Result<()> {
 }
 
 fn format_row(item: &CheckResult) -> Vec<String> {
-    row![item.started_at, item.region, item.outcome, format_total_time(&item.phases), format_message(item)]
+    row![
+        item.started_at,
+        item.region,
+        item.outcome,
+        format_total_time(&item.phases),
+        format_message(item)
+    ]
 }
 
 fn format_total_time(phases: &Phases) -> String {
@@ -69,7 +76,10 @@ mod tests {
 
     #[test]
     fn duration_sums_phases_and_is_never_negative() {
-        assert_eq!(format_total_time(&decode_response(&json!({ "connect": 1.5, "tls": 2.0 })).unwrap()), "3.5 ms");
+        assert_eq!(
+            format_total_time(&decode_response(&json!({ "connect": 1.5, "tls": 2.0 })).unwrap()),
+            "3.5 ms"
+        );
         assert_eq!(format_total_time(&decode_response(&json!({})).unwrap()), "0.0 ms");
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::client::Monitor;
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, client, resolve_monitor_id, decode_response, to_yaml};
+use crate::session::{Output, client, decode_response, resolve_monitor_id, to_yaml};
 use anyhow::Result;
 use hyperverge_api_types::{Heartbeat, JobReport, MonitorOutline, MonitorRegions, RegionState};
 use hyperverge_protocol::monitor::Kind;

@@ -22,7 +22,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Returns the environment variables that configure the local agent.
 fn agent_env_vars() -> impl Iterator<Item = (String, String)> {
     let vars = std::env::vars_os();
-    let vars = vars.filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let vars =
+        vars.filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     vars.filter(|(name, _)| name.starts_with(AGENT_ENV_PREFIX))
 }
 
@@ -44,7 +45,10 @@ impl LocalAgent {
     /// Enrols or starts the agent if necessary, backing off after a failure.
     pub(super) async fn supervise(&mut self) {
         if let Err(error) = self.ensure_running().await {
-            print::stderr_line(&format!("{error:#}; trying again in {} s", RESTART_DELAY.as_secs()));
+            print::stderr_line(&format!(
+                "{error:#}; trying again in {} s",
+                RESTART_DELAY.as_secs()
+            ));
             tokio::time::sleep(RESTART_DELAY).await;
         }
     }
@@ -71,10 +75,15 @@ impl LocalAgent {
 
     fn command(&self) -> Command {
         let mut command = Command::new(&self.binary);
-        let inherited = INHERITED_ENV_VARS.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
-        let settings =
-            agent_env_vars().map(|(name, value)| (name.replacen(AGENT_ENV_PREFIX, ENV_PREFIX, 1), value));
-        command.env_clear().envs(inherited).envs(settings).env("HYPERVERGE_STATE_DIR", &self.state_dir);
+        let inherited =
+            INHERITED_ENV_VARS.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
+        let settings = agent_env_vars()
+            .map(|(name, value)| (name.replacen(AGENT_ENV_PREFIX, ENV_PREFIX, 1), value));
+        command
+            .env_clear()
+            .envs(inherited)
+            .envs(settings)
+            .env("HYPERVERGE_STATE_DIR", &self.state_dir);
         command.process_group(0).kill_on_drop(true);
         if let Some(config) = &self.config {
             command.arg("--config").arg(config);

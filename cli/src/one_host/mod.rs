@@ -62,7 +62,8 @@ pub async fn run(options: Options) -> Result<()> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangup = signal(SignalKind::hangup())?;
 
-    let mut control_plane = spawn_control_plane(&binaries.control_plane, &data_dir, options.config.as_deref())?;
+    let mut control_plane =
+        spawn_control_plane(&binaries.control_plane, &data_dir, options.config.as_deref())?;
     let mut agent = LocalAgent::new(binaries.agent, &data_dir, options.agent_config);
     let mut url_printed = false;
     loop {

@@ -54,13 +54,16 @@ pub fn filter(level: &str) -> Result<EnvFilter, LevelError> {
 
     let normalised = directives().collect::<Vec<_>>().join(",");
     let filter = EnvFilter::try_new(normalised).map_err(|_| LevelError)?;
-    let default_level = directives().filter_map(|directive| directive.parse::<LevelFilter>().ok()).max();
+    let default_level =
+        directives().filter_map(|directive| directive.parse::<LevelFilter>().ok()).max();
     if default_level.is_none_or(|default| default <= LevelFilter::INFO) {
         return Ok(filter);
     }
 
     let has_directive = |target: &str| {
-        directives().any(|directive| directive.starts_with(target.trim_end_matches(':')) && !is_hyperverge_target(directive))
+        directives().any(|directive| {
+            directive.starts_with(target.trim_end_matches(':')) && !is_hyperverge_target(directive)
+        })
     };
     let capped_targets = VERBOSE_CRATES.into_iter().filter(|target| !has_directive(target));
     Ok(capped_targets
@@ -78,8 +81,11 @@ fn resolve_alias(name: &str) -> &str {
 /// A typo such as `inof` would be parsed as a crate name and disable all other logging. Module
 /// paths such as `sqlx::query` aren't treated as typos.
 fn is_misspelt_level(directive: &str) -> bool {
-    let is_alphabetic = !directive.is_empty() && directive.bytes().all(|byte| byte.is_ascii_alphabetic());
-    is_alphabetic && directive.parse::<LevelFilter>().is_err() && !VERBOSE_CRATES.contains(&directive)
+    let is_alphabetic =
+        !directive.is_empty() && directive.bytes().all(|byte| byte.is_ascii_alphabetic());
+    is_alphabetic
+        && directive.parse::<LevelFilter>().is_err()
+        && !VERBOSE_CRATES.contains(&directive)
 }
 
 fn is_hyperverge_target(directive: &str) -> bool {

@@ -19,7 +19,14 @@ pub(crate) struct LossyWriter<W> {
 impl<W: Write> LossyWriter<W> {
     pub(crate) fn new(inner: W) -> Self {
         let queue_drops = Arc::default();
-        Self { inner, last_write_ok: true, has_partial_line: false, failed_lines: 0, reported_losses: 0, queue_drops }
+        Self {
+            inner,
+            last_write_ok: true,
+            has_partial_line: false,
+            failed_lines: 0,
+            reported_losses: 0,
+            queue_drops,
+        }
     }
 
     /// Returns the cell in which to store the log queue's dropped-line counter, once the queue has

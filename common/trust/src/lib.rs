@@ -7,5 +7,5 @@
 mod ca_file;
 mod roots;
 
-pub use ca_file::{MAX_CERTIFICATES, CaFileError, PemError, parse_certificates};
+pub use ca_file::{CaFileError, MAX_CERTIFICATES, PemError, parse_certificates};
 pub use roots::Roots;

@@ -15,7 +15,10 @@ pub struct Roots {
 impl Default for Roots {
     /// Returns the built-in roots, which are the CAs that Mozilla trusts.
     fn default() -> Self {
-        Self { store: webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect(), custom_roots: Vec::new() }
+        Self {
+            store: webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect(),
+            custom_roots: Vec::new(),
+        }
     }
 }
 
@@ -30,7 +33,8 @@ impl Roots {
             return Ok(self);
         }
         let pem = ca_file::read(path)?;
-        self.with_pem(&pem).map_err(|source| CaFileError::InvalidPem { path: path.to_owned(), source })
+        self.with_pem(&pem)
+            .map_err(|source| CaFileError::InvalidPem { path: path.to_owned(), source })
     }
 
     /// Adds the certificates in `pem`.
@@ -129,7 +133,10 @@ mod tests {
         let built_in_count = Roots::default().store().len();
         let roots = Roots::default().with_pem((first.clone() + &second).as_bytes()).expect("two");
         let with_duplicate = roots.with_pem(first.as_bytes()).expect("one of them");
-        assert_eq!((with_duplicate.custom_roots().len(), with_duplicate.store().len()), (2, built_in_count + 2));
+        assert_eq!(
+            (with_duplicate.custom_roots().len(), with_duplicate.store().len()),
+            (2, built_in_count + 2)
+        );
     }
 
     #[test]
@@ -167,7 +174,10 @@ mod tests {
             path
         };
         let count_added = |file: Option<&Path>, cert_dir: Option<&Path>| {
-            Roots::default().with_native_certs(load_certs_from_paths(file, cert_dir)).custom_roots().len()
+            Roots::default()
+                .with_native_certs(load_certs_from_paths(file, cert_dir))
+                .custom_roots()
+                .len()
         };
 
         assert_eq!(count_added(None, None), 0);

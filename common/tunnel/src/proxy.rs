@@ -22,7 +22,8 @@ pub async fn connect<S>(stream: &mut S, proxy: &Proxy, target: &str) -> io::Resu
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
-    let auth_header = authorization(proxy).map(|auth_header| format!("Proxy-Authorization: {auth_header}\r\n"));
+    let auth_header =
+        authorization(proxy).map(|auth_header| format!("Proxy-Authorization: {auth_header}\r\n"));
     let auth_header = auth_header.unwrap_or_default();
     let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{auth_header}\r\n");
     stream.write_all(request.as_bytes()).await?;

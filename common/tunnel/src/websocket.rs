@@ -52,7 +52,10 @@ impl RelayHandle {
 }
 
 /// Performs the client handshake over `stream`. `url` must start with `ws://` or `wss://`.
-pub async fn connect(url: &str, stream: impl Stream) -> Result<(DuplexStream, RelayHandle), UpgradeError> {
+pub async fn connect(
+    url: &str,
+    stream: impl Stream,
+) -> Result<(DuplexStream, RelayHandle), UpgradeError> {
     match client_async_with_config(url, stream, Some(config())).await {
         Ok((socket, _)) => Ok(spawn_relay(socket, Role::Client)),
         Err(Error::Http(response)) => Err(UpgradeError::Status(response.status())),
@@ -83,7 +86,12 @@ fn config() -> WebSocketConfig {
 fn spawn_relay(socket: WebSocketStream<impl Stream>, role: Role) -> (DuplexStream, RelayHandle) {
     let (caller_end, relay_end) = tokio::io::duplex(BUFFER_BYTES);
     let received_count = Arc::new(AtomicU64::new(0));
-    let task = AbortOnDropHandle::new(tokio::spawn(relay(socket, relay_end, role, received_count.clone())));
+    let task = AbortOnDropHandle::new(tokio::spawn(relay(
+        socket,
+        relay_end,
+        role,
+        received_count.clone(),
+    )));
     (caller_end, RelayHandle { task, received_count })
 }
 
@@ -140,7 +148,8 @@ mod tests {
     #[tokio::test]
     async fn all_data_is_delivered_before_close() {
         let (client_io, server_io) = tokio::io::duplex(100);
-        let client = WebSocketStream::from_raw_socket(client_io, Role::Client, Some(config())).await;
+        let client =
+            WebSocketStream::from_raw_socket(client_io, Role::Client, Some(config())).await;
         let (mut client_stream, client_relay) = spawn_relay(client, Role::Client);
         let (mut server_stream, _server_relay) = accept(server_io).await;
 

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
@@ -206,4 +206,4 @@ pub enum AgentState {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MonitorSample as SomeMonitors};
+pub use self::MonitorSample as SomeMonitors;

@@ -1,6 +1,6 @@
 //! API tokens.
 
-use crate::{Page, Timestamp, OpenEnum};
+use crate::{OpenEnum, Page, Timestamp};
 use hyperverge_control_core::people::Role;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -1,6 +1,6 @@
 //! Backtests, which replay stored results against a proposed alerting policy.
 
-use crate::{Embedded, Timestamp, OpenEnum};
+use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::backtest::Difference;
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_protocol::monitor::Policy;

@@ -1,6 +1,6 @@
 //! The dashboard, which lists all monitors and their states.
 
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
 use hyperverge_protocol::monitor::Kind;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Embedded, Timestamp, OpenEnum};
+use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::slugs;

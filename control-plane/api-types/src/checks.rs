@@ -1,8 +1,8 @@
 //! Check results.
 
-use crate::{Embedded, Timestamp, OpenEnum};
+use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_protocol::outcome::{ResponseHeader, Details, Outcome};
+use hyperverge_protocol::outcome::{Details, Outcome, ResponseHeader};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -134,4 +134,4 @@ pub struct MissingRegion {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{PreviewResponse as PreviewAnswer};
+pub use self::PreviewResponse as PreviewAnswer;

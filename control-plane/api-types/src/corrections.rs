@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::uptime::{CorrectionKind, ManualCorrection};
 use hyperverge_protocol::json::trimmed;

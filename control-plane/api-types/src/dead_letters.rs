@@ -1,6 +1,6 @@
 //! Dead letters: notifications that could not be delivered.
 
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::notification::NoticeKind;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -49,7 +49,8 @@ impl IncidentEvidence {
         let failed = self.failed.as_ref()?;
         let healthy = self.healthy.as_ref();
 
-        let mut healthy_values = healthy.into_iter().flat_map(comparison_rows).map(|(_, text)| text);
+        let mut healthy_values =
+            healthy.into_iter().flat_map(comparison_rows).map(|(_, text)| text);
         let rows = comparison_rows(failed).into_iter().map(|(name, text)| {
             (name, [text.unwrap_or_default(), healthy_values.next().flatten().unwrap_or_default()])
         });
@@ -84,7 +85,10 @@ fn comparison_rows(check: &CheckResult) -> [(&'static str, Option<String>); 15] 
         ("Waiting", millis(processing)),
         ("Transfer", millis(transfer)),
         ("Address", check.address.clone()),
-        ("Certificate", certificate.as_ref().map(|cert| format!("{}, by {}", cert.subject, cert.issuer))),
+        (
+            "Certificate",
+            certificate.as_ref().map(|cert| format!("{}, by {}", cert.subject, cert.issuer)),
+        ),
         ("Expires", check.certificate_expires_at.map(|expiry| expiry.to_string())),
         ("Fingerprint", certificate.map(|cert| cert.fingerprint)),
         ("Trace", check.trace().map(str::to_owned)),

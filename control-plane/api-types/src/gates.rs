@@ -60,4 +60,4 @@ pub struct TestedMonitor {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MAX_TESTED_MONITORS as TESTED_MONITORS};
+pub use self::MAX_TESTED_MONITORS as TESTED_MONITORS;

@@ -1,10 +1,10 @@
 //! Incidents, with their groups, timelines and comments.
 
-use crate::{Flapping, RegionPath, Timestamp, OpenEnum};
+use crate::{Flapping, OpenEnum, RegionPath, Timestamp};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
-use hyperverge_control_core::recovery::{StoredResolution, EndKind, ClosureReason};
+use hyperverge_control_core::recovery::{ClosureReason, EndKind, StoredResolution};
 use hyperverge_control_core::severity::Severity;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

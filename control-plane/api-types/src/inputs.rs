@@ -4,8 +4,8 @@
 //! field with `#[schema(value_type = …)]`. To add a schema, add an entry to `inputs!`.
 
 use hyperverge_control_core::notification::limits::{
-    MAX_CHANNEL_KEY_CHARS, MAX_EMAIL_BYTES, MAX_EMAIL_RECIPIENTS, MAX_MATCH_LABELS, MAX_PHONE_RECIPIENTS,
-    MAX_SUPPRESSION_TEXT_CHARS, MAX_TEMPLATE_CHARS,
+    MAX_CHANNEL_KEY_CHARS, MAX_EMAIL_BYTES, MAX_EMAIL_RECIPIENTS, MAX_MATCH_LABELS,
+    MAX_PHONE_RECIPIENTS, MAX_SUPPRESSION_TEXT_CHARS, MAX_TEMPLATE_CHARS,
 };
 use hyperverge_control_core::notification::{ChannelKind as Kind, ConfigFieldType};
 use hyperverge_control_core::status_page::{MAX_TITLE_CHARS, MAX_UPDATE_CHARS};
@@ -121,7 +121,9 @@ fn add_property(object: ObjectBuilder, name: &str, form: ConfigFieldType) -> Obj
         ConfigFieldType::Key => object.property(name, key_schema()),
         ConfigFieldType::Password => object.property(name, line_schema(MAX_CHANNEL_KEY_CHARS)),
         ConfigFieldType::PhoneNumbers => object.property(name, phone_list_schema()),
-        ConfigFieldType::Flag => object.property(name, ObjectBuilder::new().schema_type(Type::Boolean)),
+        ConfigFieldType::Flag => {
+            object.property(name, ObjectBuilder::new().schema_type(Type::Boolean))
+        }
         ConfigFieldType::Json => {
             object.property(name, ObjectBuilder::new().schema_type(SchemaType::AnyValue))
         }

@@ -1,6 +1,6 @@
 //! Monitors and their states.
 
-use crate::{Embedded, Phases, Timestamp, OpenEnum};
+use crate::{Embedded, OpenEnum, Phases, Timestamp};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::Details;

@@ -1,6 +1,6 @@
 //! Service level objectives (SLOs) and their error budgets.
 
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::objective::{Budget, ObjectiveStatus};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

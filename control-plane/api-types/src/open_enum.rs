@@ -71,7 +71,7 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for OpenEnum<T> {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{OpenEnum as Word};
+pub use self::OpenEnum as Word;
 
 #[cfg(test)]
 mod tests {

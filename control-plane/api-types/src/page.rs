@@ -17,6 +17,8 @@ impl<T> Page<T> {
         Self { items, next_cursor: None }
     }
 
-#[deprecated(note = "renamed to `unpaginated`")]
-pub fn whole(items: Vec<T>) -> Self { Self::unpaginated(items) }
+    #[deprecated(note = "renamed to `unpaginated`")]
+    pub fn whole(items: Vec<T>) -> Self {
+        Self::unpaginated(items)
+    }
 }

@@ -1,6 +1,6 @@
 //! Traceroute results.
 
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::trace::TraceOutcome;
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,6 @@
 //! An organisation's users.
 
-use crate::{ApiToken, EnrollmentToken, Page, Timestamp, OpenEnum};
+use crate::{ApiToken, EnrollmentToken, OpenEnum, Page, Timestamp};
 use hyperverge_control_core::people::Role;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -136,4 +136,4 @@ pub struct PersonAccess {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{SsoStatus as PersonStanding};
+pub use self::SsoStatus as PersonStanding;

@@ -1,6 +1,6 @@
 //! Region comparisons: per-region statistics for each monitor, and regional anomalies.
 
-use crate::{Phases, Timestamp, OpenEnum};
+use crate::{OpenEnum, Phases, Timestamp};
 use hyperverge_control_core::correlation::RegionState;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -137,4 +137,4 @@ pub struct DifferingMonitor {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{RegionStats as RegionFigures};
+pub use self::RegionStats as RegionFigures;

@@ -1,6 +1,6 @@
 //! Scheduled email reports.
 
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::calendar::CalendarUnit;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

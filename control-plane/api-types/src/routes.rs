@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Embedded, Timestamp, OpenEnum};
+use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::escalation::EscalationStep;

@@ -2,9 +2,10 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Embedded, Timestamp, OpenEnum};
+use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::status_page::{
-    ComponentGroup, MaintenanceNotice, PageLink, Component, ComponentStateOverride, PublicRegion, SubscriberKind,
+    Component, ComponentGroup, ComponentStateOverride, MaintenanceNotice, PageLink, PublicRegion,
+    SubscriberKind,
 };
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::names::slugs;
@@ -135,4 +136,4 @@ pub struct StatusSubscriber {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{StatusPageComponent as StatusPagePart};
+pub use self::StatusPageComponent as StatusPagePart;

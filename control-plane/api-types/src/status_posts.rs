@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::status_page::{PostKind, PostState};
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};

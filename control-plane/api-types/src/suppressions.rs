@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Embedded, Timestamp, OpenEnum};
+use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::notification::month_day::MonthDay;
 use hyperverge_control_core::notification::repeat::{self, Day, NEVER};
 use hyperverge_control_core::notification::{Labels, suppression};

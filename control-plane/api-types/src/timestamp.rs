@@ -39,7 +39,8 @@ impl Serialize for Timestamp {
 }
 
 /// The error message for an invalid timestamp.
-pub const INVALID_TIMESTAMP_MESSAGE: &str = "must be a time such as 2026-01-31T12:00:00Z or 2026-01-31 12:00 (UTC)";
+pub const INVALID_TIMESTAMP_MESSAGE: &str =
+    "must be a time such as 2026-01-31T12:00:00Z or 2026-01-31 12:00 (UTC)";
 
 /// Accepted formats without an offset, which default to UTC. Leading zeros are optional.
 const FORMATS_WITHOUT_OFFSET: [&str; 3] = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M", "%Y-%m-%d"];
@@ -95,7 +96,9 @@ pub fn parse(text: &str) -> Option<i64> {
         _ => text,
     };
 
-    let parse_without_offset = || FORMATS_WITHOUT_OFFSET.into_iter().find_map(|format| DateTime::strptime(format, &text).ok());
+    let parse_without_offset = || {
+        FORMATS_WITHOUT_OFFSET.into_iter().find_map(|format| DateTime::strptime(format, &text).ok())
+    };
     date::parse_rfc3339(&text)
         .or_else(|| date::parse_rfc3339(&format!("{text}Z")))
         .or_else(|| parse_without_offset().map(date::millis))
@@ -105,7 +108,9 @@ pub fn parse(text: &str) -> Option<i64> {
 /// Like [`parse`], but interprets a time without an offset in the calendar's time zone.
 pub fn parse_in(text: &str, calendar: &Calendar) -> Option<i64> {
     let normalised = text.trim().to_ascii_uppercase().replacen(' ', "T", 1);
-    let local = FORMATS_WITHOUT_OFFSET.into_iter().find_map(|format| DateTime::strptime(format, &normalised).ok());
+    let local = FORMATS_WITHOUT_OFFSET
+        .into_iter()
+        .find_map(|format| DateTime::strptime(format, &normalised).ok());
     local
         .map(|local| calendar.to_timestamp(local).as_millis())
         .or_else(|| parse(text))
@@ -152,7 +157,7 @@ impl de::Visitor<'_> for TimestampVisitor {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{INVALID_TIMESTAMP_MESSAGE as RULE};
+pub use self::INVALID_TIMESTAMP_MESSAGE as RULE;
 
 #[cfg(test)]
 mod tests {

@@ -34,8 +34,8 @@ pub(super) async fn handle_base_path(
     // Reverse proxies are expected to block `/metrics`, so reject alternative paths that would
     // bypass that rule.
     let path = request.uri().path();
-    let is_hidden =
-        !shared.settings().server.proxied_metrics && super::client::has_forwarding_headers(request.headers());
+    let is_hidden = !shared.settings().server.proxied_metrics
+        && super::client::has_forwarding_headers(request.headers());
     if stripped_uri.as_ref().is_some_and(|uri| is_metrics(uri.path()))
         || (is_metrics(path) && (is_hidden || path.starts_with("//")))
     {

@@ -24,8 +24,10 @@ pub(super) async fn read(
     reserve: impl Fn(usize) -> Result<(), Problem>,
 ) -> Result<Bytes, Problem> {
     let gzip = is_gzip(request.headers())?;
-    let new_buffer = || LimitedBuffer { bytes: Vec::new(), limit: limit as usize, reserve: &reserve };
-    let received = tokio::time::timeout(REQUEST_BODY_TIMEOUT, receive(request.into_body(), new_buffer()));
+    let new_buffer =
+        || LimitedBuffer { bytes: Vec::new(), limit: limit as usize, reserve: &reserve };
+    let received =
+        tokio::time::timeout(REQUEST_BODY_TIMEOUT, receive(request.into_body(), new_buffer()));
     let bytes = received.await.map_err(|_| {
         let seconds = REQUEST_BODY_TIMEOUT.as_secs();
         Problem::timed_out(format!("the body must arrive within {seconds} seconds"))

@@ -28,7 +28,8 @@ impl ConditionalRequest {
 
     /// Adds an `ETag` to the response, and converts it to HTTP 304 if the client's copy is current.
     pub(super) async fn apply(self, response: Response) -> Response {
-        let is_cacheable = response.headers().get(CACHE_CONTROL).is_none_or(|directive| directive != "no-store");
+        let is_cacheable =
+            response.headers().get(CACHE_CONTROL).is_none_or(|directive| directive != "no-store");
         if !self.is_get || response.status() != StatusCode::OK || !is_cacheable {
             return response;
         }

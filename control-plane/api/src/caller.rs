@@ -69,7 +69,11 @@ impl FromRequestParts<Api> for Caller {
     }
 }
 
-async fn authenticate_api_token(api: &Api, token: &str, network: Network) -> Result<Caller, Problem> {
+async fn authenticate_api_token(
+    api: &Api,
+    token: &str,
+    network: Network,
+) -> Result<Caller, Problem> {
     let invalid_token =
         || Problem::unauthenticated("the API token is not valid, has expired or is revoked");
     let hash = opaque::API.hash_token(token).ok_or_else(invalid_token)?;
@@ -87,7 +91,8 @@ async fn authenticate_api_token(api: &Api, token: &str, network: Network) -> Res
     // Don't make a read request wait for a busy database writer. A later request will record the
     // token's use instead.
     if api_tokens::should_update_last_used(&token, now)
-        && let Ok(Ok(mut tx)) = tokio::time::timeout(TOKEN_USAGE_WRITE_TIMEOUT, api.shared.store.begin()).await
+        && let Ok(Ok(mut tx)) =
+            tokio::time::timeout(TOKEN_USAGE_WRITE_TIMEOUT, api.shared.store.begin()).await
     {
         api_tokens::update_last_used(&mut tx, organisation, token.id, now).await?;
         tx.commit().await?;

@@ -37,7 +37,8 @@ impl FromRequestParts<Api> for ClientAddress {
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Self::Rejection> {
         let (peer, client) = peer_and_client_ips(parts, api).await;
-        let is_behind_untrusted_proxy = client == peer.to_canonical() && has_forwarding_headers(&parts.headers);
+        let is_behind_untrusted_proxy =
+            client == peer.to_canonical() && has_forwarding_headers(&parts.headers);
         Ok(Self((!is_behind_untrusted_proxy).then_some(client)))
     }
 }

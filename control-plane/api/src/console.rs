@@ -29,11 +29,15 @@ pub(crate) fn router(files: ConsoleFiles) -> Router<Api> {
         .route("/ui", index.clone())
         .route("/ui/", index.clone())
         .route("/ui/{*page}", index)
-        .route("/assets/{file}", get(async move |Path(name): Path<String>| serve_asset(files, &name)))
+        .route(
+            "/assets/{file}",
+            get(async move |Path(name): Path<String>| serve_asset(files, &name)),
+        )
 }
 
 fn serve_index(files: ConsoleFiles) -> Response {
-    let page = find_file(files, "index.html").map_or(CONSOLE_MISSING_HTML.into(), String::from_utf8_lossy);
+    let page =
+        find_file(files, "index.html").map_or(CONSOLE_MISSING_HTML.into(), String::from_utf8_lossy);
     let page = page.replace("\"./assets/", &format!("\"{}/assets/", base_path()));
     ([(CONTENT_TYPE, HTML_CONTENT_TYPE), (CACHE_CONTROL, "no-cache")], page).into_response()
 }
@@ -50,7 +54,8 @@ fn serve_asset(files: ConsoleFiles, name: &str) -> Result<Response, Problem> {
         _ => "application/octet-stream",
     };
 
-    let headers = [(CONTENT_TYPE, content_type), (CACHE_CONTROL, "public, max-age=31536000, immutable")];
+    let headers =
+        [(CONTENT_TYPE, content_type), (CACHE_CONTROL, "public, max-age=31536000, immutable")];
     Ok((headers, body).into_response())
 }
 

@@ -91,7 +91,9 @@ impl CreateOperation {
             let organisation = caller.organisation;
             if !idempotency::claim(&mut tx, organisation, key, hash.clone(), now).await? {
                 drop(tx);
-                return replay_response(api, caller, &request, key, &hash).await.map(BeginOutcome::Replayed);
+                return replay_response(api, caller, &request, key, &hash)
+                    .await
+                    .map(BeginOutcome::Replayed);
             }
         }
         Ok(BeginOutcome::Started(Self { tx, now, caller, request }))
@@ -114,7 +116,14 @@ impl CreateOperation {
             let ciphertext = api.shared.keys.encrypt(context.as_bytes(), json.as_bytes());
             let status = StatusCode::CREATED.as_u16();
             let encoded = STANDARD.encode(ciphertext);
-            idempotency::store_response(&mut self.tx, self.caller.organisation, key, status, &encoded).await?;
+            idempotency::store_response(
+                &mut self.tx,
+                self.caller.organisation,
+                key,
+                status,
+                &encoded,
+            )
+            .await?;
         }
 
         self.tx.commit().await?;
@@ -132,7 +141,8 @@ async fn audit_creation(
     let fields = resource.audit_fields();
     let kind = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     let string_field = |name: &str| fields[name].as_str().unwrap_or_default().to_owned();
-    let name_candidates = ["name", "comment", "region", "text", "reason", "title"].map(string_field);
+    let name_candidates =
+        ["name", "comment", "region", "text", "reason", "title"].map(string_field);
     let name = name_candidates.iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
 
     let entry = AuditEvent {
@@ -163,7 +173,8 @@ async fn replay_response(
 
     let ciphertext = STANDARD.decode(&stored.body).map_err(Problem::internal)?;
     let context = response_encryption_context(caller.organisation, key);
-    let json = api.shared.keys.decrypt(context.as_bytes(), &ciphertext).map_err(Problem::internal)?;
+    let json =
+        api.shared.keys.decrypt(context.as_bytes(), &ciphertext).map_err(Problem::internal)?;
     let json = String::from_utf8(json).map_err(Problem::internal)?;
 
     let mut response = created_response(&request.path, json);

@@ -7,7 +7,8 @@ use http::header::{AUTHORIZATION, COOKIE};
 /// Returns the value of the cookie `name`, or `None` if it is missing or empty.
 pub(crate) fn cookie(headers: &HeaderMap, name: &str) -> Option<String> {
     let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
-    let mut pairs = cookies.flat_map(|line| line.split(';')).filter_map(|pair| pair.split_once('='));
+    let mut pairs =
+        cookies.flat_map(|line| line.split(';')).filter_map(|pair| pair.split_once('='));
     let token = pairs.find(|(key, _)| key.trim() == name).map(|(_, token)| token.trim());
     token.filter(|token| !token.is_empty()).map(str::to_owned)
 }

@@ -39,7 +39,11 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
 const HSTS: (&str, &str) = ("strict-transport-security", "max-age=63072000; includeSubDomains");
 
 /// The API's outermost middleware.
-pub(super) async fn handle_request(State(api): State<Api>, request: Request, next: Next) -> Response {
+pub(super) async fn handle_request(
+    State(api): State<Api>,
+    request: Request,
+    next: Next,
+) -> Response {
     let started = hyperverge_control_base::clock::monotonic();
     let id = request_id(request.headers());
     let method = request.method().clone();
@@ -52,19 +56,21 @@ pub(super) async fn handle_request(State(api): State<Api>, request: Request, nex
 
     let request_span = RequestSpan::start(api.shared.spans.get(), request.headers());
     let trace_id = request_span.as_ref().map(|span| span.context.trace_id_hex());
-    let span = info_span!("request", request_id = %id, method = method_label(&method), route, trace_id);
+    let span =
+        info_span!("request", request_id = %id, method = method_label(&method), route, trace_id);
 
     let settings = api.shared.settings();
     client::warn_if_forwarding_headers_ignored(&settings.server, request.headers());
-    let is_origin_allowed = AllowedOrigins::from_settings(&settings.server).allows(request.headers());
+    let is_origin_allowed =
+        AllowedOrigins::from_settings(&settings.server).allows(request.headers());
     let conditional = ConditionalRequest::new(&method, request.headers());
 
     async {
         let mut response = if is_cross_site_write(&request) && !is_origin_allowed {
-Problem::forbidden(CROSS_SITE_MESSAGE).into_response()
-} else {
-next.run(request).await
-};
+            Problem::forbidden(CROSS_SITE_MESSAGE).into_response()
+        } else {
+            next.run(request).await
+        };
         response = render_problem(response, &id);
         response = conditional.apply(response).await;
 
@@ -165,7 +171,8 @@ fn render_problem(mut response: Response, id: &str) -> Response {
 }
 
 fn is_html(headers: &HeaderMap) -> bool {
-    let content_type = headers.get(CONTENT_TYPE).and_then(|content_type| content_type.to_str().ok());
+    let content_type =
+        headers.get(CONTENT_TYPE).and_then(|content_type| content_type.to_str().ok());
     content_type.is_some_and(|value| value.starts_with("text/html"))
 }
 

@@ -28,7 +28,11 @@ pub fn with_outer_middleware(router: Router, shared: &Arc<Shared>) -> Router {
     let state = shared.clone();
     let shared = shared.clone();
     let router = router.map_request(move |request| {
-        rewrite_for_custom_domain(&shared.status_pages, &shared.settings().server, remove_original_uri(request))
+        rewrite_for_custom_domain(
+            &shared.status_pages,
+            &shared.settings().server,
+            remove_original_uri(request),
+        )
     });
     Router::new()
         .fallback_service(NormalizePath::trim_trailing_slash(router))

@@ -37,7 +37,8 @@ impl<I: ids::Id> FromRequestParts<Api> for Id<I> {
         }
 
         let route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str);
-        let Some((_, noun, names)) = NAMED_RESOURCES.iter().find(|(prefix, ..)| id_follows_prefix(route, prefix))
+        let Some((_, noun, names)) =
+            NAMED_RESOURCES.iter().find(|(prefix, ..)| id_follows_prefix(route, prefix))
         else {
             return Err(Problem::not_found("id: an id is a UUID, as lists show it"));
         };

@@ -64,14 +64,16 @@ impl JsonBody {
         let memory = RequestMemory::for_request(&request, api);
         let json = body::read(request, limit, |bytes| memory.reserve(bytes)).await?;
         let too_large = |rule| Problem::too_large(format!("the body {rule}"));
-        let memory_estimate = body::process(json.clone(), |json| weight::estimate_memory(json)).await?;
+        let memory_estimate =
+            body::process(json.clone(), |json| weight::estimate_memory(json)).await?;
         memory.reserve(memory_estimate.map_err(too_large)?)?;
         Ok(Self(json))
     }
 }
 
 fn is_json(headers: &HeaderMap) -> bool {
-    let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
+    let content_type =
+        headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
     let media_type = content_type.split(';').next().unwrap_or("").trim().to_ascii_lowercase();
     matches!(media_type.as_str(), "application/json" | "application/merge-patch+json")
 }

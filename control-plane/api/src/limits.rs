@@ -6,8 +6,8 @@ mod reports;
 mod requests;
 mod scale;
 
-pub use hyperverge_control_services::limits::*;
 pub use accounts::*;
+pub use hyperverge_control_services::limits::*;
 pub use pipelines::*;
 pub use reports::*;
 pub use requests::*;

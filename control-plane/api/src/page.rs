@@ -49,7 +49,8 @@ impl PageQuery {
     /// first page.
     pub fn decode_cursor(&self) -> Result<Option<String>, Problem> {
         let Some(cursor) = &self.cursor else { return Ok(None) };
-        let invalid_cursor = || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
+        let invalid_cursor =
+            || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
         if cursor.len() > limits::MAX_CURSOR_BYTES {
             return Err(invalid_cursor());
         }
@@ -60,7 +61,8 @@ impl PageQuery {
 
     /// Like [`Self::decode_cursor`], but parses the key with `parse`.
     pub fn parse_cursor<K>(&self, parse: impl Fn(&str) -> Option<K>) -> Result<Option<K>, Problem> {
-        let invalid_cursor = || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
+        let invalid_cursor =
+            || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
         self.decode_cursor()?.map(|key| parse(&key).ok_or_else(invalid_cursor)).transpose()
     }
 
@@ -101,7 +103,8 @@ impl<T> Paged<T> {
 
     /// Creates a page of any length, with a cursor that continues from `next_key`.
     pub fn with_next_key(items: Vec<T>, next_key: Option<String>) -> Self {
-        let next_cursor = next_key.map(|key| URL_SAFE_NO_PAD.encode(format!("{CURSOR_VERSION}{key}")));
+        let next_cursor =
+            next_key.map(|key| URL_SAFE_NO_PAD.encode(format!("{CURSOR_VERSION}{key}")));
         Self(Page { items, next_cursor })
     }
 

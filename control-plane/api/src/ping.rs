@@ -38,7 +38,9 @@ async fn ping_with_status(
         ("log", _) => (PingKind::Log, None),
         (_, Ok(0)) => (PingKind::Success, Some(0)),
         (_, Ok(code)) => (PingKind::Failure, Some(code)),
-        (_, Err(_)) => return Err(Problem::malformed(format!("the end of the path {INVALID_SUFFIX_MESSAGE}"))),
+        (_, Err(_)) => {
+            return Err(Problem::malformed(format!("the end of the path {INVALID_SUFFIX_MESSAGE}")));
+        }
     };
     take(api, &key, report, body).await
 }

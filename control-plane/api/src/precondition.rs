@@ -22,12 +22,10 @@ impl IfMatch {
             return Ok(());
         }
         Err(Problem::precondition_failed(if revisions.is_empty() {
-format!(
-                "If-Match must be the ETag of what you read; the present one is \"{revision}\""
-            )
-} else {
-format!("the present revision is {revision}")
-}))
+            format!("If-Match must be the ETag of what you read; the present one is \"{revision}\"")
+        } else {
+            format!("the present revision is {revision}")
+        }))
     }
 }
 
@@ -49,7 +47,8 @@ fn split_etags(list: &str) -> impl Iterator<Item = &str> {
 /// Returns `true` if any of the `If-None-Match` values matches `tag`.
 pub(super) fn matches_any_etag(values: &[HeaderValue], tag: &HeaderValue) -> bool {
     let current = tag.to_str().ok().and_then(|tag| split_etags(tag).next());
-    let mut client_tags = values.iter().filter_map(|value| value.to_str().ok()).flat_map(split_etags);
+    let mut client_tags =
+        values.iter().filter_map(|value| value.to_str().ok()).flat_map(split_etags);
     client_tags.any(|tag| tag == "*" || Some(tag) == current)
 }
 

@@ -59,10 +59,13 @@ impl Problem {
             field: truncate_name(&problem.field),
             rule: problem.rule.clone(),
         };
-        let errors: Vec<_> = problems.iter().take(MAX_ERRORS_PER_RESOURCE).map(truncate_field).collect();
+        let errors: Vec<_> =
+            problems.iter().take(MAX_ERRORS_PER_RESOURCE).map(truncate_field).collect();
         let detail = match errors.first() {
             Some(first) if errors.len() == 1 => first.to_string().trim().to_owned(),
-            Some(first) => format!("{} (and {} more)", first.to_string().trim(), problems.len() - 1),
+            Some(first) => {
+                format!("{} (and {} more)", first.to_string().trim(), problems.len() - 1)
+            }
             None => "the request is not valid".to_owned(),
         };
         Self { errors, ..Self::new(StatusCode::UNPROCESSABLE_ENTITY, detail) }
@@ -299,7 +302,9 @@ mod tests {
 
     #[test]
     fn retry_after_rounds_up_to_whole_seconds() {
-        for (wait_millis, header, detail_suffix) in [(3, "1", "in 1 second"), (11_001, "12", "in 12 seconds")] {
+        for (wait_millis, header, detail_suffix) in
+            [(3, "1", "in 1 second"), (11_001, "12", "in 12 seconds")]
+        {
             let problem = Problem::too_many_requests(Duration::from_millis(wait_millis));
             assert!(problem.detail.ends_with(detail_suffix), "{}", problem.detail);
             assert_eq!(problem.into_response().headers()[RETRY_AFTER], header);

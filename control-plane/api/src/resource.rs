@@ -39,8 +39,13 @@ impl Context<'_> {
         kind: &str,
         rows: &[R],
     ) -> Result<BTreeMap<R::Id, String>, StoreError> {
-        sources::load_source_names(self.tx, self.caller.organisation, kind, rows.iter().map(R::id).collect())
-            .await
+        sources::load_source_names(
+            self.tx,
+            self.caller.organisation,
+            kind,
+            rows.iter().map(R::id).collect(),
+        )
+        .await
     }
 }
 
@@ -183,7 +188,10 @@ pub(super) async fn upsert<V: CrudResource>(
 }
 
 /// Validates and inserts a new row.
-pub(super) async fn insert<V: CrudResource>(ctx: &mut Context<'_>, new: Draft<V::New>) -> Result<V, Problem> {
+pub(super) async fn insert<V: CrudResource>(
+    ctx: &mut Context<'_>,
+    new: Draft<V::New>,
+) -> Result<V, Problem> {
     let organisation = ctx.caller.organisation;
     let row = V::build_row(ctx, new.value).await?;
     ensure_valid::<V>(ctx, &row, new.problems).await?;
@@ -283,12 +291,18 @@ pub(super) async fn audit_change(
 ) -> Result<(), StoreError> {
     let fields = view.audit_fields();
     let string_field = |name: &str| fields[name].as_str().unwrap_or_default();
-    let name =
-        ["name", "comment", "reason", "title"].into_iter().map(string_field).find(|value| !value.is_empty());
+    let name = ["name", "comment", "reason", "title"]
+        .into_iter()
+        .map(string_field)
+        .find(|value| !value.is_empty());
     let name = name.unwrap_or_default();
     let kind = kind.replace(' ', "-");
-    audit::record(tx, caller, AuditEvent { action, kind: &kind, id: string_field("id").to_owned(), name, changes })
-        .await
+    audit::record(
+        tx,
+        caller,
+        AuditEvent { action, kind: &kind, id: string_field("id").to_owned(), name, changes },
+    )
+    .await
 }
 
 /// Records the deletion of a locked row in the audit log.
@@ -302,7 +316,10 @@ pub(super) async fn audit_deletion<V: CrudResource>(
     Ok(audit_change(tx, &caller, "deleted", V::NAME, &view, Diff::default()).await?)
 }
 
-async fn row_to_response<V: CrudResource>(ctx: &mut Context<'_>, row: Option<V::Row>) -> Result<V, Problem> {
+async fn row_to_response<V: CrudResource>(
+    ctx: &mut Context<'_>,
+    row: Option<V::Row>,
+) -> Result<V, Problem> {
     let views = V::from_rows(ctx, row.into_iter().collect()).await?;
     views.into_iter().next().ok_or_else(|| Problem::not_found(V::NAME))
 }

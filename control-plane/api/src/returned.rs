@@ -58,13 +58,26 @@ pub const SILENCE: RequestShape = RequestShape {
 };
 pub const MAINTENANCE_WINDOW: RequestShape = RequestShape {
     schema_names: &["NewMaintenanceWindow", "MaintenanceWindowChange"],
-    read_only_fields: &["source", "created_at", "created_by", "state", "unknown_monitors", "next_starts_at"],
+    read_only_fields: &[
+        "source",
+        "created_at",
+        "created_by",
+        "state",
+        "unknown_monitors",
+        "next_starts_at",
+    ],
     normalise: no_normalisation,
 };
 
 pub const STATUS_PAGE: RequestShape = RequestShape {
     schema_names: &["NewStatusPage", "StatusPageChange"],
-    read_only_fields: &["source", "created_at", "updated_at", "unknown_monitors", "password_changed_at"],
+    read_only_fields: &[
+        "source",
+        "created_at",
+        "updated_at",
+        "unknown_monitors",
+        "password_changed_at",
+    ],
     normalise: no_normalisation,
 };
 pub const STATUS_POST: RequestShape = RequestShape {
@@ -118,7 +131,10 @@ impl ClientRevision {
 
 impl JsonBody {
     /// Parses a create request, whose body may have been copied from an existing resource.
-    pub fn parse_create<T: DeserializeOwned>(&self, shape: &RequestShape) -> Result<Draft<T>, Problem> {
+    pub fn parse_create<T: DeserializeOwned>(
+        &self,
+        shape: &RequestShape,
+    ) -> Result<Draft<T>, Problem> {
         Ok(self.parse_create_with_id(shape)?.1)
     }
 

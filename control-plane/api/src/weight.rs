@@ -3,7 +3,7 @@
 //! Input length is a poor estimate: once parsed, `{"":{"":…}}` uses over 100 times as much memory
 //! as its source text.
 
-use crate::limits::{JSON_TEXT_COPIES, MAX_JSON_KEY_BYTES, BYTES_PER_JSON_VALUE, MAX_JSON_VALUES};
+use crate::limits::{BYTES_PER_JSON_VALUE, JSON_TEXT_COPIES, MAX_JSON_KEY_BYTES, MAX_JSON_VALUES};
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
@@ -94,7 +94,10 @@ mod tests {
         let array_of = |count| format!("[{}]", vec!["0"; count].join(","));
         assert!(estimate_memory(array_of(MAX_JSON_VALUES - 1).as_bytes()).is_ok());
         let oversized = array_of(MAX_JSON_VALUES);
-        assert!(estimate_memory(format!("\"{oversized}\"").as_bytes()).is_ok(), "text is one value");
+        assert!(
+            estimate_memory(format!("\"{oversized}\"").as_bytes()).is_ok(),
+            "text is one value"
+        );
         for json in [
             format!("\u{feff}{oversized}"),
             format!("{{\"a\": {oversized}, broken"),

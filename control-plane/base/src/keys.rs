@@ -30,13 +30,13 @@ pub mod seal;
 mod signing;
 mod texts;
 
-pub use files::{OnMissingKey, KeyFileError, load_fingerprints, load, read_seeds};
+pub use files::{KeyFileError, OnMissingKey, load, load_fingerprints, read_seeds};
 pub use kind::{KeyKind, Seed, encode_hex_keys};
 pub use known::{Fingerprints, KeyState, KnownKey, UnknownWord};
 pub use next::StagedWrappingKey;
 pub use seal::DecryptError;
 pub use signing::TokenKeys;
-pub use texts::{KeyFile, EncodedKeys};
+pub use texts::{EncodedKeys, KeyFile};
 
 use rand::{CryptoRng, RngExt};
 use ring::KeyRing;
@@ -104,8 +104,8 @@ impl Keys {
         let extra = extra.map(Self::rings);
         for kind in KeyKind::ALL {
             let known_keys = known.iter().filter(|key| key.kind == kind);
-            rings.0[kind as usize] =
-                rings[kind].reconcile(extra.as_ref().map(|extra_rings| &extra_rings[kind]), known_keys)?;
+            rings.0[kind as usize] = rings[kind]
+                .reconcile(extra.as_ref().map(|extra_rings| &extra_rings[kind]), known_keys)?;
         }
 
         if rings != *self.rings() {

@@ -7,10 +7,10 @@
 //! - `telemetry` provides logging.
 
 pub mod clock;
-pub mod spec_validation;
 pub mod keys;
 pub mod limits;
 pub mod one_host;
 pub mod roles;
 pub mod settings;
+pub mod spec_validation;
 pub mod telemetry;

@@ -47,8 +47,9 @@ impl SingleHostSetup {
 
     /// Writes the URL for the first registration. The setup code is reused across restarts.
     pub fn write_setup_url(&self, public_url: &str) -> io::Result<()> {
-        let code =
-            self.read(SETUP_CODE_FILE).unwrap_or_else(|| hex::encode(clock::rng().random::<[u8; 16]>()));
+        let code = self
+            .read(SETUP_CODE_FILE)
+            .unwrap_or_else(|| hex::encode(clock::rng().random::<[u8; 16]>()));
         self.remove(COMPLETE_MARKER_FILE)?;
         self.write(SETUP_CODE_FILE, &code)?;
         self.write(SETUP_URL_FILE, &format!("{}/#setup={code}", public_url.trim_end_matches('/')))
@@ -93,7 +94,8 @@ impl SingleHostSetup {
     fn write(&self, name: &str, line: &str) -> io::Result<()> {
         let temp_path = self.dir.join(format!(".{name}"));
         let mut options = fs::OpenOptions::new();
-        let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&temp_path)?;
+        let mut file =
+            options.write(true).create(true).truncate(true).mode(0o600).open(&temp_path)?;
         writeln!(file, "{line}")?;
         file.sync_all()?;
         fs::rename(temp_path, self.dir.join(name))

@@ -28,7 +28,7 @@ pub use check::InvalidSetting;
 pub use egress::{EgressSettings, InvalidProxyUrl};
 pub use error::LoadError;
 pub use load::with_port;
-pub use load::{LoadedSettings, ConfigLoader, SettingSources, process_environment};
+pub use load::{ConfigLoader, LoadedSettings, SettingSources, process_environment};
 pub use mail::{MailSettings, OauthSettings};
 pub use managed::ReadSecret;
 pub use oidc::OidcSettings;
@@ -284,7 +284,8 @@ impl Default for ServerSettings {
 impl ServerSettings {
     /// Returns `true` if a status page may use `host` as its custom domain.
     pub fn allows_page_host(&self, host: &str) -> bool {
-        let matches_host = |entry: &String| entry.trim().trim_end_matches('.').eq_ignore_ascii_case(host);
+        let matches_host =
+            |entry: &String| entry.trim().trim_end_matches('.').eq_ignore_ascii_case(host);
         self.page_hosts.is_empty() || self.page_hosts.iter().any(matches_host)
     }
 

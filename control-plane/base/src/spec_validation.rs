@@ -22,7 +22,9 @@ pub fn validate(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldPr
     let client_identity = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
     let mut errors = heartbeat::validate_schedule(spec);
     let is_secret_reference = spec.tls.key.as_deref().is_some_and(is_reference);
-    if !is_secret_reference && stored.is_none_or(|stored| client_identity(stored) != client_identity(spec)) {
+    if !is_secret_reference
+        && stored.is_none_or(|stored| client_identity(stored) != client_identity(spec))
+    {
         errors.extend(validate_tls_key(spec));
     }
 
@@ -52,7 +54,8 @@ fn validate_client_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
     let certificate = tls.certificate.as_ref()?;
     let key = tls.key.as_ref()?;
     let chain = parse_certificates(certificate.as_bytes())?;
-    let unsupported_key_message = "must be an unencrypted key of RSA, ECDSA (P-256, P-384) or Ed25519";
+    let unsupported_key_message =
+        "must be an unencrypted key of RSA, ECDSA (P-256, P-384) or Ed25519";
     let Ok(key) = PrivateKeyDer::from_pem_slice(key.as_bytes()) else {
         return Some(FieldProblem::new("tls.key", unsupported_key_message));
     };

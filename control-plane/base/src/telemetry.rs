@@ -4,7 +4,7 @@
 //! rather than whole structs, and never log secrets or bodies.
 
 use crate::settings::{LogFormat, LogSettings};
-use hyperverge_logging::{Format, LoggingGuard, LoggingError};
+use hyperverge_logging::{Format, LoggingError, LoggingGuard};
 
 /// Initialises logging, which stays active until the returned guard is dropped.
 ///

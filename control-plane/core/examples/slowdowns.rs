@@ -29,9 +29,11 @@ fn main() -> Result<(), Box<dyn Error>> {
 
     for setting in settings {
         let rule = match setting.split_once(',') {
-            Some((ratio, checks)) => {
-                DetectorConfig { ratio: ratio.parse()?, slow_checks: checks.parse()?, ..default_rule }
-            }
+            Some((ratio, checks)) => DetectorConfig {
+                ratio: ratio.parse()?,
+                slow_checks: checks.parse()?,
+                ..default_rule
+            },
             None => default_rule,
         };
         let mut detector = Detector::default();

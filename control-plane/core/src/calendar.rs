@@ -91,16 +91,17 @@ impl Calendar {
     /// Formats `range` as, for example, `March 2026` or `2 Mar 2026 to 8 Mar 2026`. Includes times
     /// of day unless the range consists of whole days.
     pub fn describe(&self, range: &Range<Timestamp>) -> String {
-        let format_time = |at: Timestamp, format: &str| self.to_local(at).strftime(format).to_string();
+        let format_time =
+            |at: Timestamp, format: &str| self.to_local(at).strftime(format).to_string();
         let is_midnight = |at: Timestamp| self.period(CalendarUnit::Day, at).start == at;
         if self.period(CalendarUnit::Month, range.start) == *range {
             return format_time(range.start, "%B %Y");
         }
         let [first, last] = if is_midnight(range.start) && is_midnight(range.end) {
-[range.start, range.end - TimeDelta::MILLISECOND].map(|at| format_time(at, "%-d %b %Y"))
-} else {
-[range.start, range.end].map(|at| format_time(at, "%-d %b %Y, %H:%M"))
-};
+            [range.start, range.end - TimeDelta::MILLISECOND].map(|at| format_time(at, "%-d %b %Y"))
+        } else {
+            [range.start, range.end].map(|at| format_time(at, "%-d %b %Y, %H:%M"))
+        };
         if first == last { first } else { format!("{first} to {last}") }
     }
 

@@ -34,12 +34,15 @@ pub struct GatewayRun {
 /// none is running. Runs only count as continuous if they overlap.
 pub fn listening_since(runs: &[GatewayRun], now: Timestamp) -> Timestamp {
     // Ignore runs in the future, which mean that the clock has moved backwards.
-    let valid_runs = || runs.iter().filter(|run| run.heard_at <= now.saturating_add(GATEWAY_TIMEOUT));
+    let valid_runs =
+        || runs.iter().filter(|run| run.heard_at <= now.saturating_add(GATEWAY_TIMEOUT));
     let active = valid_runs().filter(|run| now.saturating_since(run.heard_at) <= GATEWAY_TIMEOUT);
     let Some(mut since) = active.map(|run| run.since).min() else { return now };
 
-    while let Some(earlier) =
-        valid_runs().filter(|run| run.since < since && since <= run.heard_at).map(|run| run.since).min()
+    while let Some(earlier) = valid_runs()
+        .filter(|run| run.since < since && since <= run.heard_at)
+        .map(|run| run.since)
+        .min()
     {
         since = earlier;
     }
@@ -69,15 +72,15 @@ pub struct Input {
     pub agents: Vec<Agent>,
     /// Regions that have an open incident for being offline.
     #[serde(rename = "silent")]
-pub offline_regions: BTreeSet<RegionId>,
+    pub offline_regions: BTreeSet<RegionId>,
     /// The offline regions whose incident has already been escalated to `global` scope.
     #[serde(default)]
     #[serde(rename = "long_silent")]
-pub escalated_regions: BTreeSet<RegionId>,
+    pub escalated_regions: BTreeSet<RegionId>,
     /// Agents that have an open incident for being offline.
     #[serde(default)]
     #[serde(rename = "offline")]
-pub offline_agents: BTreeSet<String>,
+    pub offline_agents: BTreeSet<String>,
     /// The time since which a gateway has been running continuously (see [`listening_since`]).
     pub listening_since: Timestamp,
 }
@@ -94,7 +97,7 @@ pub struct Agent {
     /// lost or reconnected, but its region treats it as lost.
     #[serde(default)]
     #[serde(rename = "barred")]
-pub is_quarantined: bool,
+    pub is_quarantined: bool,
     /// A draining agent can go offline without a notification, as long as its region has another
     /// agent.
     #[serde(default)]
@@ -139,18 +142,18 @@ impl Input {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
     #[serde(rename = "heartbeat_ms")]
-pub heartbeat_interval: TimeDelta,
+    pub heartbeat_interval: TimeDelta,
     #[serde(rename = "missed")]
-pub missed_heartbeats: i64,
+    pub missed_heartbeats: i64,
     #[serde(rename = "grace_ms")]
-pub grace: TimeDelta,
+    pub grace: TimeDelta,
     /// How long a region must be offline before an incident opens.
     #[serde(rename = "silence_ms")]
-pub region_offline: TimeDelta,
+    pub region_offline: TimeDelta,
     /// How long an agent or region must be offline before it gets a `global` incident.
     #[serde(default = "default_escalation_delay")]
     #[serde(rename = "offline_ms")]
-pub escalate_after: TimeDelta,
+    pub escalate_after: TimeDelta,
 }
 
 fn default_escalation_delay() -> TimeDelta {
@@ -187,25 +190,25 @@ impl Settings {
 pub struct Plan {
     /// Agents to mark as lost, each with the time since its last heartbeat.
     #[serde(rename = "lost")]
-pub lost_agents: Vec<(String, TimeDelta)>,
+    pub lost_agents: Vec<(String, TimeDelta)>,
     /// Lost agents that are online again.
     #[serde(rename = "found")]
-pub reconnected_agents: Vec<String>,
+    pub reconnected_agents: Vec<String>,
     /// Regions that went offline.
     #[serde(rename = "silent")]
-pub offline_regions: Vec<OfflineRegion>,
+    pub offline_regions: Vec<OfflineRegion>,
     /// Offline regions that are online again, or have no agent left.
     #[serde(rename = "heard")]
-pub recovered_regions: Vec<RegionId>,
+    pub recovered_regions: Vec<RegionId>,
     /// Regions that have been offline for [`Settings::escalate_after_ms`].
     #[serde(default)]
     #[serde(rename = "stay_silent")]
-pub escalated_regions: Vec<RegionId>,
+    pub escalated_regions: Vec<RegionId>,
     /// Agents that have been offline for `escalate_after_ms` while others in their region are
     /// online, each with the time of its last heartbeat.
     #[serde(default)]
     #[serde(rename = "stay_offline")]
-pub offline_agents: Vec<(String, Timestamp)>,
+    pub offline_agents: Vec<(String, Timestamp)>,
     /// Quarantined agents that don't have an incident yet.
     #[serde(default)]
     pub quarantined: Vec<String>,
@@ -228,10 +231,10 @@ impl Plan {
 pub struct OfflineRegion {
     pub region_id: RegionId,
     #[serde(rename = "agents")]
-pub agent_count: u32,
+    pub agent_count: u32,
     /// Time of the latest heartbeat from any of the region's agents.
     #[serde(rename = "last_heard_at")]
-pub last_heartbeat_at: Timestamp,
+    pub last_heartbeat_at: Timestamp,
 }
 
 /// Plans the liveness changes at `now`. Planning again after applying them returns an empty plan.
@@ -261,22 +264,35 @@ pub fn plan(input: &Input, settings: Settings, now: Timestamp) -> Plan {
     }
 
     for (region_id, agents) in &regions {
-        let has_timed_out = |heartbeat_at: &Timestamp| now - *heartbeat_at > settings.region_offline;
+        let has_timed_out =
+            |heartbeat_at: &Timestamp| now - *heartbeat_at > settings.region_offline;
         let all_lost = agents.iter().all(|(_, lost)| *lost);
-        let should_escalate = agents.iter().all(|(heartbeat_at, _)| now - *heartbeat_at >= settings.escalate_after);
+        let should_escalate =
+            agents.iter().all(|(heartbeat_at, _)| now - *heartbeat_at >= settings.escalate_after);
         match (input.offline_regions.contains(region_id), all_lost) {
             // Wait for the grace period, because agents that were lost before a control plane pause
             // may be back by now.
-            (false, true) if grace_elapsed && agents.iter().all(|(heartbeat_at, _)| has_timed_out(heartbeat_at)) => {
+            (false, true)
+                if grace_elapsed
+                    && agents.iter().all(|(heartbeat_at, _)| has_timed_out(heartbeat_at)) =>
+            {
                 plan.offline_regions.push(OfflineRegion {
                     region_id: *region_id,
                     agent_count: u32::try_from(agents.len()).unwrap_or(u32::MAX),
-                    last_heartbeat_at: agents.iter().map(|(heartbeat_at, _)| *heartbeat_at).max().unwrap_or(now),
+                    last_heartbeat_at: agents
+                        .iter()
+                        .map(|(heartbeat_at, _)| *heartbeat_at)
+                        .max()
+                        .unwrap_or(now),
                 });
                 plan.escalated_regions.extend(should_escalate.then_some(*region_id));
             }
             (true, false) => plan.recovered_regions.push(*region_id),
-            (true, true) if grace_elapsed && should_escalate && !input.escalated_regions.contains(region_id) => {
+            (true, true)
+                if grace_elapsed
+                    && should_escalate
+                    && !input.escalated_regions.contains(region_id) =>
+            {
                 plan.escalated_regions.push(*region_id);
             }
             _ => {}
@@ -285,7 +301,8 @@ pub fn plan(input: &Input, settings: Settings, now: Timestamp) -> Plan {
 
     plan_offline_agents(input, &regions, settings, now, &mut plan);
     // Also resolve the incidents of regions that have no agents left.
-    plan.recovered_regions.extend(input.offline_regions.iter().filter(|region| !regions.contains_key(region)));
+    plan.recovered_regions
+        .extend(input.offline_regions.iter().filter(|region| !regions.contains_key(region)));
     plan
 }
 
@@ -314,11 +331,20 @@ fn plan_offline_agents(
             to_resolve.remove(&agent.id);
         }
 
-        if grace_elapsed && agent.is_ephemeral && region_is_online && now - heartbeat_at >= EPHEMERAL_AGENT_TTL {
+        if grace_elapsed
+            && agent.is_ephemeral
+            && region_is_online
+            && now - heartbeat_at >= EPHEMERAL_AGENT_TTL
+        {
             plan.expired.push(agent.id.clone());
         }
         let is_expected_online = !agent.is_draining && !agent.is_ephemeral;
-        if grace_elapsed && has_timed_out && is_expected_online && region_is_online && !input.offline_agents.contains(&agent.id) {
+        if grace_elapsed
+            && has_timed_out
+            && is_expected_online
+            && region_is_online
+            && !input.offline_agents.contains(&agent.id)
+        {
             plan.offline_agents.push((agent.id.clone(), heartbeat_at));
         }
     }
@@ -328,7 +354,12 @@ fn plan_offline_agents(
 
 /// Returns `true` if an agent has sent a heartbeat since it was lost. A `lost_at` far in the future
 /// means that the clock has moved backwards.
-fn has_reconnected(lost_at: Timestamp, heartbeat_at: Timestamp, settings: Settings, now: Timestamp) -> bool {
+fn has_reconnected(
+    lost_at: Timestamp,
+    heartbeat_at: Timestamp,
+    settings: Settings,
+    now: Timestamp,
+) -> bool {
     let clock_moved_back = lost_at - now > settings.heartbeat_timeout();
     heartbeat_at > lost_at || (clock_moved_back && heartbeat_at <= now)
 }
@@ -353,8 +384,14 @@ mod tests {
         }
     }
 
-    fn plan_at(agents: Vec<Agent>, region_is_offline: bool, listening_since: Timestamp, now: Timestamp) -> Plan {
-        let offline_regions = if region_is_offline { BTreeSet::from([REGION]) } else { BTreeSet::new() };
+    fn plan_at(
+        agents: Vec<Agent>,
+        region_is_offline: bool,
+        listening_since: Timestamp,
+        now: Timestamp,
+    ) -> Plan {
+        let offline_regions =
+            if region_is_offline { BTreeSet::from([REGION]) } else { BTreeSet::new() };
         plan(
             &Input { agents, offline_regions, listening_since, ..Input::default() },
             Settings::default(),
@@ -370,9 +407,16 @@ mod tests {
         assert_eq!(plan.lost_agents, [("a".to_owned(), ms(30_001))]);
         assert!(plan.offline_regions.is_empty());
         let plan = plan_at(agents.clone(), false, ts(0), ts(189_999));
-        assert_eq!((plan.lost_agents.len(), plan.offline_regions.len()), (2, 0), "they may still reconnect");
+        assert_eq!(
+            (plan.lost_agents.len(), plan.offline_regions.len()),
+            (2, 0),
+            "they may still reconnect"
+        );
         let plan = plan_at(agents, false, ts(0), ts(190_000));
-        assert_eq!((plan.offline_regions[0].agent_count, plan.offline_regions[0].last_heartbeat_at), (2, ts(129_999)));
+        assert_eq!(
+            (plan.offline_regions[0].agent_count, plan.offline_regions[0].last_heartbeat_at),
+            (2, ts(129_999))
+        );
     }
 
     #[test]
@@ -388,9 +432,16 @@ mod tests {
             plan_at(lost, false, ts(1_000_000), ts(1_059_999)).is_empty(),
             "nor is its region offline"
         );
-        let reconnected =
-            plan_at(vec![agent("a", ts(1_000_000), Some(ts(5)))], true, ts(1_000_000), ts(1_000_001));
-        assert_eq!((reconnected.reconnected_agents.len(), reconnected.recovered_regions.len()), (1, 1));
+        let reconnected = plan_at(
+            vec![agent("a", ts(1_000_000), Some(ts(5)))],
+            true,
+            ts(1_000_000),
+            ts(1_000_001),
+        );
+        assert_eq!(
+            (reconnected.reconnected_agents.len(), reconnected.recovered_regions.len()),
+            (1, 1)
+        );
     }
 
     #[test]
@@ -420,7 +471,10 @@ mod tests {
         // After the clock moves back by an hour, earlier runs are ignored.
         let hour_earlier = now - 3_600_000;
         assert_eq!(since(&[(500_000, now)], ts(hour_earlier)), ts(hour_earlier));
-        assert_eq!(since(&[(500_000, now), (hour_earlier, hour_earlier)], ts(hour_earlier)), ts(hour_earlier));
+        assert_eq!(
+            since(&[(500_000, now), (hour_earlier, hour_earlier)], ts(hour_earlier)),
+            ts(hour_earlier)
+        );
     }
 
     #[test]
@@ -431,9 +485,15 @@ mod tests {
 
         let hour = 3_600_000;
         let with_heartbeat = |heartbeat_at| agent("a", heartbeat_at, Some(ts(hour + 200_000)));
-        assert!(plan_at(vec![with_heartbeat(ts(hour + 120_000))], true, ts(0), ts(201_000)).is_empty());
+        assert!(
+            plan_at(vec![with_heartbeat(ts(hour + 120_000))], true, ts(0), ts(201_000)).is_empty()
+        );
         let reconnected = plan_at(vec![with_heartbeat(ts(200_500))], true, ts(0), ts(201_000));
-        assert_eq!((reconnected.reconnected_agents.len(), reconnected.recovered_regions.len()), (1, 1), "online by the new time");
+        assert_eq!(
+            (reconnected.reconnected_agents.len(), reconnected.recovered_regions.len()),
+            (1, 1),
+            "online by the new time"
+        );
     }
 
     #[test]
@@ -473,9 +533,17 @@ mod tests {
     #[test]
     fn ephemeral_and_draining_agents_open_no_incident() {
         let lost_agent = || agent("a", ts(0), Some(ts(40_000)));
-        let plan_with_peer = |departed: Agent, now| plan_at(vec![departed, agent("b", now, None)], false, ts(0), now);
+        let plan_with_peer = |departed: Agent, now| {
+            plan_at(vec![departed, agent("b", now, None)], false, ts(0), now)
+        };
         assert_eq!(plan_with_peer(lost_agent(), ts(400_000)).offline_agents.len(), 1);
-        assert!(plan_with_peer(Agent { is_draining: true, ..lost_agent() }, ts(0) + EPHEMERAL_AGENT_TTL).is_empty());
+        assert!(
+            plan_with_peer(
+                Agent { is_draining: true, ..lost_agent() },
+                ts(0) + EPHEMERAL_AGENT_TTL
+            )
+            .is_empty()
+        );
         let ephemeral = Agent { is_ephemeral: true, ..lost_agent() };
         assert!(plan_with_peer(ephemeral.clone(), ts(400_000)).is_empty());
         assert_eq!(plan_with_peer(ephemeral.clone(), ts(0) + EPHEMERAL_AGENT_TTL).expired, ["a"]);

@@ -7,7 +7,7 @@ use crate::ids::MonitorId;
 use crate::notification::coverage::{MonitorIdentity, identity_periods};
 use crate::notification::{Labels, check_labels, has_labels};
 use crate::time::Timestamp;
-use crate::uptime::{ManualCorrection, merge_ranges, intersection};
+use crate::uptime::{ManualCorrection, intersection, merge_ranges};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
@@ -61,7 +61,9 @@ impl<'a> SelectedMonitor<'a> {
     /// Returns `true` if this monitor is selected whenever `other` is.
     pub fn covers(&self, other: &SelectedMonitor<'_>) -> bool {
         let own_ranges = self.time_ranges();
-        other.time_ranges().iter().all(|range| own_ranges.iter().any(|own_range| intersection(own_range, range) == *range))
+        other.time_ranges().iter().all(|range| {
+            own_ranges.iter().any(|own_range| intersection(own_range, range) == *range)
+        })
     }
 
     /// Groups the selected periods by the value that `label` had at the time.
@@ -85,8 +87,10 @@ impl ManualCorrection {
     /// Restricts the correction to the periods in `identities` during which the monitor had
     /// `labels`.
     pub fn restrict_to_labels(&self, labels: &Labels, identities: &[MonitorIdentity]) -> Vec<Self> {
-        let labelled = identity_periods(identities).filter(|(_, identity)| has_labels(&identity.labels, labels));
-        let ranges = merge_ranges(labelled.map(|(period, _)| intersection(&period, &self.time)).collect());
+        let labelled = identity_periods(identities)
+            .filter(|(_, identity)| has_labels(&identity.labels, labels));
+        let ranges =
+            merge_ranges(labelled.map(|(period, _)| intersection(&period, &self.time)).collect());
         ranges.into_iter().map(|time| Self { time, ..self.clone() }).collect()
     }
 }
@@ -104,11 +108,15 @@ impl Selection<'_> {
                 return None;
             }
 
-            let lifetime = range.start..monitor.deleted_at.map_or(range.end, |at| at.min(range.end));
+            let lifetime =
+                range.start..monitor.deleted_at.map_or(range.end, |at| at.min(range.end));
             let matching_periods = identity_periods(&monitor.identities)
                 .map(|(period, identity)| (intersection(&period, &lifetime), identity))
-                .filter(|(period, identity)| !period.is_empty() && has_labels(&identity.labels, self.labels));
-            Some(SelectedMonitor { monitor, periods: matching_periods.collect() }).filter(|selected| !selected.periods.is_empty())
+                .filter(|(period, identity)| {
+                    !period.is_empty() && has_labels(&identity.labels, self.labels)
+                });
+            Some(SelectedMonitor { monitor, periods: matching_periods.collect() })
+                .filter(|selected| !selected.periods.is_empty())
         };
         monitors.iter().filter_map(select_monitor).collect()
     }
@@ -117,22 +125,29 @@ impl Selection<'_> {
     pub fn validate(&self) -> Vec<FieldProblem> {
         let mut problems = check_labels(self.labels, "labels");
         if self.monitors.len() > MAX_MONITOR_NAMES {
-            let rule = format!("must be at most {MAX_MONITOR_NAMES} monitors; use a label for more");
+            let rule =
+                format!("must be at most {MAX_MONITOR_NAMES} monitors; use a label for more");
             problems.push(FieldProblem::new("monitors", rule));
         }
 
-        let invalid = self.monitors.iter().take(MAX_MONITOR_NAMES).enumerate().filter(|(_, name)| !is_slug(name));
-        problems
-            .extend(invalid.map(|(index, _)| FieldProblem::new(format!("monitors[{index}]"), NAME_RULE)));
+        let invalid = self
+            .monitors
+            .iter()
+            .take(MAX_MONITOR_NAMES)
+            .enumerate()
+            .filter(|(_, name)| !is_slug(name));
+        problems.extend(
+            invalid.map(|(index, _)| FieldProblem::new(format!("monitors[{index}]"), NAME_RULE)),
+        );
         problems
     }
 
     /// Like [`Self::validate`], but also rejects an empty selection.
     pub fn validate_non_empty(&self) -> Vec<FieldProblem> {
         if self.monitors.is_empty() && self.labels.is_empty() {
-vec![FieldProblem::new("monitors", "must name a monitor, unless `labels` is set")]
-} else {
-self.validate()
-}
+            vec![FieldProblem::new("monitors", "must name a monitor, unless `labels` is set")]
+        } else {
+            self.validate()
+        }
     }
 }

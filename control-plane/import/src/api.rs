@@ -33,9 +33,11 @@ impl ImportOutput {
         let mut destinations = BTreeSet::new();
         for Draft { spec, .. } in &self.monitors {
             let step_urls = spec.flow.steps.iter().map(|step| step.address(&spec.target));
-            let urls = step_urls.chain([spec.target.clone()]).filter_map(|url| Url::parse(&url).ok());
+            let urls =
+                step_urls.chain([spec.target.clone()]).filter_map(|url| Url::parse(&url).ok());
             destinations.extend(urls.map(|url| url.origin().ascii_serialization()));
-            destinations.extend(spec.oauth2_clients().map(|client| redact_target(&client.token_url)));
+            destinations
+                .extend(spec.oauth2_clients().map(|client| redact_target(&client.token_url)));
         }
         destinations
     }

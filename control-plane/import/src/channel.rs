@@ -24,14 +24,21 @@ pub(super) struct Channel {
 
 /// Maps a notification provider to a channel, as
 /// `(provider name, channel kind, [(channel field, source key)])`.
-pub(super) type ProviderMapping = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
+pub(super) type ProviderMapping =
+    (&'static str, &'static str, &'static [(&'static str, &'static str)]);
 
 impl Channel {
-    pub(super) fn new(mappings: &[ProviderMapping], provider: &str, settings: &Value) -> Result<Self, String> {
+    pub(super) fn new(
+        mappings: &[ProviderMapping],
+        provider: &str,
+        settings: &Value,
+    ) -> Result<Self, String> {
         let mapping = mappings.iter().find(|mapping| mapping.0.eq_ignore_ascii_case(provider));
         let (_, kind, fields) = mapping.ok_or_else(|| match provider {
             "" => "a notification without a type: create a channel for it".to_owned(),
-            _ => format!("a notification by `{provider}`: create a channel, such as a `custom` one"),
+            _ => {
+                format!("a notification by `{provider}`: create a channel, such as a `custom` one")
+            }
         })?;
 
         let values = fields.iter().map(|(field, key)| (*field, string_field_or(settings, key, "")));

@@ -74,6 +74,9 @@ mod tests {
         std::fs::write(&path, "\u{feff}curl a.example").expect("written");
         assert_eq!(read_command(path.to_str().expect("text")).expect("read"), "curl a.example");
         assert_eq!(read_command("curl b.example").expect("read"), "curl b.example");
-        assert_eq!(read_command("missing.txt").expect_err("no file").to_string(), "reading missing.txt");
+        assert_eq!(
+            read_command("missing.txt").expect_err("no file").to_string(),
+            "reading missing.txt"
+        );
     }
 }

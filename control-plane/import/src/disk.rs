@@ -25,7 +25,10 @@ pub fn read_document(path: &Path) -> Result<Value> {
     file::read_document(path)
 }
 
-fn convert(paths: &[PathBuf], importer: fn(&[Document], &mut ImportOutput)) -> Result<ImportOutput> {
+fn convert(
+    paths: &[PathBuf],
+    importer: fn(&[Document], &mut ImportOutput),
+) -> Result<ImportOutput> {
     let mut imported = ImportOutput::default();
     let documents = documents::read_all(paths, &mut imported)?;
     importer(&documents, &mut imported);

@@ -79,7 +79,11 @@ fn find_yaml_files(dir: &Path) -> Result<Vec<PathBuf>> {
         for entry in std::fs::read_dir(&current_dir).with_context(error_context)? {
             let entry = entry.with_context(error_context)?;
             entry_count += 1;
-            ensure!(entry_count <= MAX_DIR_ENTRIES, "{} has more than {MAX_DIR_ENTRIES} files", dir.display());
+            ensure!(
+                entry_count <= MAX_DIR_ENTRIES,
+                "{} has more than {MAX_DIR_ENTRIES} files",
+                dir.display()
+            );
 
             let path = entry.path();
             if entry.file_name().to_string_lossy().starts_with('.') {
@@ -87,7 +91,10 @@ fn find_yaml_files(dir: &Path) -> Result<Vec<PathBuf>> {
             }
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 pending_dirs.push(path);
-            } else if path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml") {
+            } else if path
+                .extension()
+                .is_some_and(|extension| extension == "yaml" || extension == "yml")
+            {
                 files.push(path);
             }
         }
@@ -118,12 +125,17 @@ impl ConfigSearch {
                 }
                 Value::Array(items) => items,
                 Value::Object(fields) => fields.into_values().collect(),
-                Value::String(text) if depth < MAX_EMBEDDING_DEPTH && self.may_contain_config(&text) => {
+                Value::String(text)
+                    if depth < MAX_EMBEDDING_DEPTH && self.may_contain_config(&text) =>
+                {
                     match document.origin.parse(&text) {
-                        Ok(embedded) => stack.extend(embedded.into_iter().rev().map(|child| (child, depth + 1))),
+                        Ok(embedded) => {
+                            stack.extend(embedded.into_iter().rev().map(|child| (child, depth + 1)))
+                        }
                         Err(error) => {
                             let name = document.path.display().to_string();
-                            imported.add_omission(&name, format!("a text that is not YAML: {error}"));
+                            imported
+                                .add_omission(&name, format!("a text that is not YAML: {error}"));
                         }
                     }
                     continue;

@@ -59,7 +59,9 @@ pub fn for_each_string(value: &mut Value, visit: &mut impl FnMut(&mut String)) {
     match value {
         Value::String(text) => visit(text),
         Value::Array(items) => items.iter_mut().for_each(|item| for_each_string(item, visit)),
-        Value::Object(fields) => fields.values_mut().for_each(|field| for_each_string(field, visit)),
+        Value::Object(fields) => {
+            fields.values_mut().for_each(|field| for_each_string(field, visit))
+        }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
@@ -116,7 +118,11 @@ impl Draft {
     }
 
     /// Sets the interval and timeout. Zero selects the default, as it does in the source formats.
-    pub(super) fn set_interval_and_timeout(&mut self, interval: Option<DurationValue>, timeout: Option<DurationValue>) {
+    pub(super) fn set_interval_and_timeout(
+        &mut self,
+        interval: Option<DurationValue>,
+        timeout: Option<DurationValue>,
+    ) {
         let mut resolve = |field, duration| match duration? {
             DurationValue::Literal(span) => Some(span).filter(|span| !span.0.is_zero()),
             DurationValue::Variable(text) => {
@@ -144,7 +150,8 @@ impl Draft {
             (first <= last).then_some(StatusRange { first, last })
         };
         let status = &mut self.spec.expect.status;
-        let intersections = |range| allowed.iter().filter_map(move |allowed_range| intersect(range, allowed_range));
+        let intersections =
+            |range| allowed.iter().filter_map(move |allowed_range| intersect(range, allowed_range));
         *status = status.iter().flat_map(intersections).collect();
     }
 
@@ -152,10 +159,10 @@ impl Draft {
     /// the corresponding `expect` field is already set.
     pub(super) fn expect_body_text(&mut self, text: &str, must_contain: bool) {
         let (field, negation) = if must_contain {
-(&mut self.spec.expect.body, "")
-} else {
-(&mut self.spec.expect.body_without, "!")
-};
+            (&mut self.spec.expect.body, "")
+        } else {
+            (&mut self.spec.expect.body_without, "!")
+        };
         match field {
             _ if text.is_empty() => {}
             None => *field = Some(text.to_owned()),
@@ -169,7 +176,8 @@ impl Draft {
 /// Explains why a check type can't be imported. `term` is what the source format calls a type, such
 /// as "prober".
 pub(super) fn unsupported_type_message(term: &str, type_name: &str) -> String {
-    match Kind::ALL.into_iter().map(Kind::as_str).find(|kind| kind.eq_ignore_ascii_case(type_name)) {
+    match Kind::ALL.into_iter().map(Kind::as_str).find(|kind| kind.eq_ignore_ascii_case(type_name))
+    {
         _ if type_name.is_empty() => format!("it has no {term}"),
         Some(kind) => format!("the {term} `{type_name}`: write a monitor with `type: {kind}`"),
         None => format!("HyperVerge has no check of the {term} `{type_name}`"),

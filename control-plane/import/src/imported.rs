@@ -43,7 +43,8 @@ impl ImportOutput {
     }
 
     fn try_reserve(&mut self, bytes: impl FnOnce() -> usize) -> bool {
-        self.remaining_bytes = self.remaining_bytes.map(|remaining| remaining.saturating_sub(bytes()));
+        self.remaining_bytes =
+            self.remaining_bytes.map(|remaining| remaining.saturating_sub(bytes()));
         !self.is_full()
     }
 
@@ -53,13 +54,16 @@ impl ImportOutput {
 
     /// Iterates over all imported resources, each paired with its output file name.
     pub fn resources(&self) -> impl Iterator<Item = (String, Value)> {
-        let monitors = self.monitors.iter().map(|draft| (draft.spec.name.clone(), resource::from_monitor(draft)));
+        let monitors = self
+            .monitors
+            .iter()
+            .map(|draft| (draft.spec.name.clone(), resource::from_monitor(draft)));
         let pages = self.pages.iter();
         let pages =
             pages.map(|page| (format!("status-page-{}", page.name), resource::from_page(page)));
         let channels = self.channels.iter();
-        let channels =
-            channels.map(|channel| (format!("channel-{}", channel.name), resource::from_channel(channel)));
+        let channels = channels
+            .map(|channel| (format!("channel-{}", channel.name), resource::from_channel(channel)));
         monitors.chain(pages).chain(channels)
     }
 
@@ -127,7 +131,11 @@ impl ImportOutput {
 
     /// Adds a monitor, or records why it can't be imported. Returns the assigned name, which has a
     /// numeric suffix if needed to make it unique.
-    pub(super) fn add_monitor(&mut self, title: &str, draft: Result<Draft, String>) -> Option<String> {
+    pub(super) fn add_monitor(
+        &mut self,
+        title: &str,
+        draft: Result<Draft, String>,
+    ) -> Option<String> {
         self.add_named_monitor(title, title, draft)
     }
 
@@ -189,7 +197,9 @@ pub(super) fn display_title(text: &str) -> Option<String> {
 /// Returns the string at `key`, or `fallback`. This can identify an entry even if the rest of it
 /// fails to parse.
 pub(super) fn string_field_or(entry: &Value, key: &str, fallback: &str) -> String {
-    lenient::from_value::<Option<String>>(&entry[key]).flatten().unwrap_or_else(|| fallback.to_owned())
+    lenient::from_value::<Option<String>>(&entry[key])
+        .flatten()
+        .unwrap_or_else(|| fallback.to_owned())
 }
 
 #[cfg(test)]

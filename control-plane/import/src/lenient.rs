@@ -31,7 +31,12 @@ pub(super) fn deserialize<T: DeserializeOwned>(
     is_ignorable: IgnoreKeyFn,
 ) -> Result<(T, Vec<String>), String> {
     let diagnostics = RefCell::default();
-    let result = T::deserialize(LenientDeserializer { value, path: String::new(), is_ignorable, diagnostics: &diagnostics });
+    let result = T::deserialize(LenientDeserializer {
+        value,
+        path: String::new(),
+        is_ignorable,
+        diagnostics: &diagnostics,
+    });
     let Diagnostics { current_path, unused_keys } = diagnostics.into_inner();
     match result {
         Ok(parsed) => Ok((parsed, unused_keys)),
@@ -167,7 +172,8 @@ impl<'de> Deserializer<'de> for LenientDeserializer<'_> {
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let items = self.value.as_array().map_or(std::slice::from_ref(self.value), Vec::as_slice);
         let items = items.iter().enumerate().filter(|(_, value)| !value.is_null());
-        let item_deserializer = |(index, value)| Self { value, path: format!("{}[{index}]", self.path), ..self };
+        let item_deserializer =
+            |(index, value)| Self { value, path: format!("{}[{index}]", self.path), ..self };
         visitor.visit_seq(SeqDeserializer::new(items.map(item_deserializer)))
     }
 
@@ -185,7 +191,10 @@ impl<'de> Deserializer<'de> for LenientDeserializer<'_> {
         let (known, unknown): (Vec<_>, Vec<_>) = non_empty.partition(|(key, _)| keys.contains(key));
         for (key, field) in unknown {
             if !(self.is_ignorable)(key, field.value) {
-                self.diagnostics.borrow_mut().unused_keys.push(format!("the option `{}`", field.path));
+                self.diagnostics
+                    .borrow_mut()
+                    .unused_keys
+                    .push(format!("the option `{}`", field.path));
             }
         }
         visitor.visit_map(MapDeserializer::new(known.into_iter()))

@@ -20,7 +20,6 @@ pub mod curl;
 pub mod disk;
 mod documents;
 mod draft;
-mod side_effects;
 mod file;
 mod gatus;
 mod host;
@@ -33,12 +32,13 @@ pub mod openapi;
 mod openstatus;
 pub mod postman;
 mod resource;
+mod sanitize;
+mod side_effects;
 #[cfg(test)]
 mod tests;
 pub mod upload;
 mod uptime_kuma;
 pub mod urls;
-mod sanitize;
 mod values;
 pub mod variables;
 

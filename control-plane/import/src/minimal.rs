@@ -10,7 +10,9 @@ pub const FREE_FORM_FIELDS: [&str; 4] = ["schema", "body", "resolved_body", "var
 /// A resource that fails to parse, such as one from a newer control plane, is left unchanged.
 pub fn remove_defaults<T: PartialEq>(resource: &mut Value, parse: impl Fn(&Value) -> Option<T>) {
     if let Some(original) = parse(resource) {
-        remove_defaults_at(resource, "", &|candidate| parse(candidate).is_some_and(|candidate| candidate == original));
+        remove_defaults_at(resource, "", &|candidate| {
+            parse(candidate).is_some_and(|candidate| candidate == original)
+        });
     }
 }
 

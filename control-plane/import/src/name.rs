@@ -53,7 +53,11 @@ pub(crate) fn make_unique(names: &[(String, &str)]) -> Vec<String> {
     let is_usable = |name: &str| name.len() <= MAX_NAME_LEN && counts.get(name) == Some(&1);
     names
         .iter()
-        .map(|(name, identity)| if is_usable(name) { name.clone() } else { with_hash_suffix(name, identity) })
+        .map(
+            |(name, identity)| {
+                if is_usable(name) { name.clone() } else { with_hash_suffix(name, identity) }
+            },
+        )
         .collect()
 }
 

@@ -25,7 +25,8 @@ struct EndpointParams {
 
 impl From<ClientCredentials> for Auth {
     fn from(client: ClientCredentials) -> Self {
-        let ClientCredentials { token_url, client_id, client_secret, scopes, endpoint_params } = client;
+        let ClientCredentials { token_url, client_id, client_secret, scopes, endpoint_params } =
+            client;
         let audience = endpoint_params.audience;
         Self::Oauth2(Oauth2 { token_url, client_id, client_secret, scopes, audience })
     }

@@ -59,9 +59,15 @@ pub(super) fn convert(file: &Value) -> ImportOutput {
 }
 
 pub(super) fn convert_into(file: &Value, mut imported: ImportOutput) -> ImportOutput {
-    let entries: Option<BTreeMap<String, Value>> = imported.parse_section("the file", file, is_ignorable);
+    let entries: Option<BTreeMap<String, Value>> =
+        imported.parse_section("the file", file, is_ignorable);
     for (key, entry) in entries.unwrap_or_default() {
-        imported.add_entry(&string_field_or(&entry, "name", &key), &entry, is_ignorable, convert_monitor);
+        imported.add_entry(
+            &string_field_or(&entry, "name", &key),
+            &entry,
+            is_ignorable,
+            convert_monitor,
+        );
     }
     imported
 }
@@ -75,7 +81,10 @@ fn convert_monitor(monitor: Monitor) -> Result<Draft, String> {
     };
 
     let nonzero_millis = |ms: u32| (ms > 0).then(|| Span::from_millis(ms.into()));
-    draft.set_interval_and_timeout(monitor.frequency, nonzero_millis(monitor.timeout).map(DurationValue::Literal));
+    draft.set_interval_and_timeout(
+        monitor.frequency,
+        nonzero_millis(monitor.timeout).map(DurationValue::Literal),
+    );
     draft.spec.warn.latency = nonzero_millis(monitor.degraded_after);
     draft.spec.enabled = monitor.active;
     if let Some(retries) = monitor.retry {
@@ -83,7 +92,8 @@ fn convert_monitor(monitor: Monitor) -> Result<Draft, String> {
     }
 
     let is_http = draft.spec.kind == Kind::Http;
-    if is_http && monitor.assertions.iter().any(|assertion| assertion.status_comparison().is_some()) {
+    if is_http && monitor.assertions.iter().any(|assertion| assertion.status_comparison().is_some())
+    {
         // Allow all status codes and let the assertions restrict them, because our default only
         // accepts 2xx.
         draft.spec.expect.status = vec![ANY_STATUS];
@@ -131,8 +141,12 @@ impl Assertion {
         let target = json!(self.target);
         match (self.kind.as_str(), self.compare.as_str()) {
             ("statusCode", _) => match self.status_comparison()? {
-                ("==", code) => draft.restrict_status_codes(&[StatusRange { first: code, last: code }]),
-                (operator, code) => draft.spec.assert.push(format!("response.status {operator} {code}")),
+                ("==", code) => {
+                    draft.restrict_status_codes(&[StatusRange { first: code, last: code }])
+                }
+                (operator, code) => {
+                    draft.spec.assert.push(format!("response.status {operator} {code}"))
+                }
             },
             ("textBody", "contains") => draft.expect_body_text(&self.target, true),
             ("textBody", "not_contains") => draft.expect_body_text(&self.target, false),

@@ -35,10 +35,25 @@ fn clamp_to_limits(draft: &mut Draft) {
     let Draft { spec, omissions, variable_fields, .. } = draft;
     clamp_and_report(&mut spec.interval, Span(spec.kind.longest_interval()), "interval", omissions);
     clamp_and_report(&mut spec.http.redirects, limits::MAX_REDIRECTS, "http.redirects", omissions);
-    clamp_and_report(&mut spec.policy.fail_after, limits::STREAK_MAX, "policy.fail_after", omissions);
-    clamp_and_report(&mut spec.policy.recover_after, limits::STREAK_MAX, "policy.recover_after", omissions);
+    clamp_and_report(
+        &mut spec.policy.fail_after,
+        limits::STREAK_MAX,
+        "policy.fail_after",
+        omissions,
+    );
+    clamp_and_report(
+        &mut spec.policy.recover_after,
+        limits::STREAK_MAX,
+        "policy.recover_after",
+        omissions,
+    );
     if let Some(timeout) = &mut spec.timeout {
-        clamp_and_report(timeout, spec.interval.min(Span(limits::TIMEOUT_MAX)), "timeout", omissions);
+        clamp_and_report(
+            timeout,
+            spec.interval.min(Span(limits::TIMEOUT_MAX)),
+            "timeout",
+            omissions,
+        );
     }
 
     if spec.kind == Kind::Icmp {
@@ -79,7 +94,8 @@ fn remove_invalid_labels_and_assertions(draft: &mut Draft) {
     };
     for (name, _) in spec.labels.extract_if(.., |name, value| !is_valid(name) || !is_valid(value)) {
         let max_bytes = limits::MAX_NAME_BYTES;
-        omissions.push(format!("the label `{name}`: it must have 1 to {max_bytes} bytes on one line"));
+        omissions
+            .push(format!("the label `{name}`: it must have 1 to {max_bytes} bytes on one line"));
     }
 
     let mut removed = Vec::new();
@@ -95,7 +111,9 @@ fn remove_invalid_labels_and_assertions(draft: &mut Draft) {
 
     let max_assertions = limits::MAX_ASSERTIONS;
     let excess = spec.assert.split_off(spec.assert.len().min(max_assertions)).into_iter();
-    removed.extend(excess.map(|source| format!("the assertion `{source}`: a monitor has {max_assertions}")));
+    removed.extend(
+        excess.map(|source| format!("the assertion `{source}`: a monitor has {max_assertions}")),
+    );
     removed.iter().for_each(|reason| draft.pause(reason));
 }
 

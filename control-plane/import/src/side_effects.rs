@@ -18,7 +18,10 @@ pub(crate) fn mutating_verb_in_path(path: &str) -> Option<&'static str> {
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
     let is_literal = |segment: &&str| !segment.is_empty() && !segment.ends_with('}');
     let last_segment = path.split('/').rfind(is_literal).unwrap_or_default();
-    let last_segment = last_segment.strip_suffix(".json").or_else(|| last_segment.strip_suffix(".php")).unwrap_or(last_segment);
+    let last_segment = last_segment
+        .strip_suffix(".json")
+        .or_else(|| last_segment.strip_suffix(".php"))
+        .unwrap_or(last_segment);
     let name = to_kebab_case(last_segment.rsplit(['.', ':']).next().unwrap_or(last_segment));
     let name = name.replace("log-out", "logout").replace("sign-out", "signout");
     let action = query.split('&').find_map(|pair| pair.strip_prefix("action="));
@@ -26,14 +29,19 @@ pub(crate) fn mutating_verb_in_path(path: &str) -> Option<&'static str> {
     // In a path like `/block/{id}`, the word is a resource name rather than a verb.
     let is_noun = (path.ends_with('}') && AMBIGUOUS_VERBS.contains(&name.as_str()))
         || ["-count", "-history", "-list", "-status"].iter().any(|suffix| name.ends_with(suffix));
-    let trailing_verb = name.rsplit('-').next().and_then(lookup_verb).filter(|word| !AMBIGUOUS_VERBS.contains(word));
+    let trailing_verb = name
+        .rsplit('-')
+        .next()
+        .and_then(lookup_verb)
+        .filter(|word| !AMBIGUOUS_VERBS.contains(word));
     let leading = if is_noun { None } else { leading_verb(&name) };
     leading.or(trailing_verb).or_else(|| leading_verb(action?))
 }
 
 /// Returns `true` if the path appears to issue credentials, like `/user/login` or `/oauth.access`.
 pub(crate) fn issues_credentials(path: &str) -> bool {
-    let last_segment = to_kebab_case(path.rsplit('/').find(|segment| !segment.is_empty()).unwrap_or_default());
+    let last_segment =
+        to_kebab_case(path.rsplit('/').find(|segment| !segment.is_empty()).unwrap_or_default());
     let is_credential_word = |word| ["credentials", "login", "signin", "token"].contains(&word);
     let is_lookup = last_segment == "credentials" || path.trim_end_matches('/').ends_with('}');
     last_segment.starts_with("oauth-") && path.contains("oauth.")
@@ -99,6 +107,9 @@ mod tests {
 
         let titles =
             ["Revokes a token", "deleteOrder", "Updates of a shop", "invites_list", "List"];
-        assert_eq!(titles.map(mutating_verb_in_title), [Some("revoke"), Some("delete"), None, None, None]);
+        assert_eq!(
+            titles.map(mutating_verb_in_title),
+            [Some("revoke"), Some("delete"), None, None, None]
+        );
     }
 }

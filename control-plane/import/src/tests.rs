@@ -12,7 +12,10 @@ pub(super) fn parse_yaml(text: &str) -> Value {
     serde_saphyr::from_str_with_options(text, options).expect("YAML")
 }
 
-pub(super) fn import_documents(values: &[&Value], importer: fn(&[Document], &mut ImportOutput)) -> ImportOutput {
+pub(super) fn import_documents(
+    values: &[&Value],
+    importer: fn(&[Document], &mut ImportOutput),
+) -> ImportOutput {
     let document = |value: &&Value| Document { value: (*value).clone(), ..Document::default() };
     let mut imported = ImportOutput::default();
     importer(&values.iter().map(document).collect::<Vec<_>>(), &mut imported);
@@ -87,9 +90,12 @@ fn importers_recognise_all_supported_monitor_kinds() {
             Kind::Imap | Kind::Flow | Kind::Domain => [""; 4],
         };
 
-        for (format, type_name) in type_names.into_iter().enumerate().filter(|(_, type_name)| !type_name.is_empty()) {
+        for (format, type_name) in
+            type_names.into_iter().enumerate().filter(|(_, type_name)| !type_name.is_empty())
+        {
             let imported = &import_type(type_name)[format];
-            let kinds: Vec<Kind> = imported.monitors.iter().map(|monitor| monitor.spec.kind).collect();
+            let kinds: Vec<Kind> =
+                imported.monitors.iter().map(|monitor| monitor.spec.kind).collect();
             assert_eq!(kinds, [kind], "{type_name} of format {format}: {:?}", imported.omissions);
         }
         let report = format!("{:?}", import_type(kind.as_str()).map(|imported| imported.omissions));
@@ -237,7 +243,11 @@ scrape_configs:
         "hops a.example: the whole monitor: the module `hops` is missing or unreadable",
         "web: the option `dns_sd_configs`",
     ];
-    assert_imported(&from_blackbox(&parse_yaml(modules), &parse_yaml(prometheus)), monitors, &report);
+    assert_imported(
+        &from_blackbox(&parse_yaml(modules), &parse_yaml(prometheus)),
+        monitors,
+        &report,
+    );
 }
 
 #[test]

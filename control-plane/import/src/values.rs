@@ -19,7 +19,9 @@ pub(crate) fn resolve(value: &str, draft: &mut Draft) -> String {
         !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
     };
     let variable = value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
-    variable.filter(is_variable_name).map_or_else(|| value.to_owned(), |name| draft.secret_placeholder(name))
+    variable
+        .filter(is_variable_name)
+        .map_or_else(|| value.to_owned(), |name| draft.secret_placeholder(name))
 }
 
 /// Formats a value as JSON, except that strings are not quoted.
@@ -27,11 +29,16 @@ pub(crate) fn to_unquoted_string(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-pub(crate) fn serialize<S: Serializer>(pairs: &NameValuePairs, serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn serialize<S: Serializer>(
+    pairs: &NameValuePairs,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     serializer.collect_map(pairs.iter().map(|(name, value)| (name, value)))
 }
 
-pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<NameValuePairs, D::Error> {
+pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<NameValuePairs, D::Error> {
     let pairs = BTreeMap::<String, Value>::deserialize(deserializer)?;
     Ok(pairs.into_iter().map(|(name, value)| (name, to_unquoted_string(&value))).collect())
 }

@@ -31,7 +31,8 @@ pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<
             Ok(result) => *text = result,
             Err(error) => failure = Some(error.context(field.to_owned())),
         }
-        let with_location = |variable| UnsetVariable { variable, field: field.into(), pointer: pointer.into() };
+        let with_location =
+            |variable| UnsetVariable { variable, field: field.into(), pointer: pointer.into() };
         unset.extend(missing.into_iter().map(with_location));
     });
 
@@ -46,8 +47,11 @@ pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<
             && text.starts_with(UNSET_PLACEHOLDER)
         {
             // Append a path that passes URL validation for every channel kind.
-            let suffix =
-                if field == "config.url" && text == UNSET_PLACEHOLDER { "/webhooks/0/unset" } else { "" };
+            let suffix = if field == "config.url" && text == UNSET_PLACEHOLDER {
+                "/webhooks/0/unset"
+            } else {
+                ""
+            };
             *text = format!("{prefix}{text}{suffix}");
         }
     }
@@ -93,7 +97,11 @@ fn visit_strings(
     }
 }
 
-fn expand_string(text: &str, environment: Environment<'_>, missing: &mut Vec<String>) -> Result<String> {
+fn expand_string(
+    text: &str,
+    environment: Environment<'_>,
+    missing: &mut Vec<String>,
+) -> Result<String> {
     let mut output = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {

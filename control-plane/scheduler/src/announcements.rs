@@ -4,7 +4,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::StatusPostId;
 use hyperverge_control_core::status_page::PageKey;
 use hyperverge_control_core::status_page::announcement::{
-    MAX_LEAD_TIME, Occurrence, AnnouncementChange, RecurringWindow, plan_changes, withdrawal_update,
+    AnnouncementChange, MAX_LEAD_TIME, Occurrence, RecurringWindow, plan_changes, withdrawal_update,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
@@ -39,15 +39,24 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     Ok(())
 }
 
-async fn plan_steps(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<AnnouncementChange>, StoreError> {
+async fn plan_steps(
+    tx: &mut Tx,
+    key: PageKey,
+    stored: &StoredPage,
+) -> Result<Vec<AnnouncementChange>, StoreError> {
     let organisation = key.organisation_id;
     let now = tx.now().await?;
     let lookahead = now..now + MAX_LEAD_TIME;
     let windows = announcements::list_recurring_windows(tx, organisation, now).await?.into_iter();
-    let windows: Vec<RecurringWindow> =
-        windows.map(|window| RecurringWindow { occurrence_times: window.occurrences(&lookahead), suppression: window.suppression }).collect();
+    let windows: Vec<RecurringWindow> = windows
+        .map(|window| RecurringWindow {
+            occurrence_times: window.occurrences(&lookahead),
+            suppression: window.suppression,
+        })
+        .collect();
 
-    let ids = monitors::ids_by_name(tx, organisation, Vec::from_iter(stored.page.monitor_names())).await?;
+    let ids = monitors::ids_by_name(tx, organisation, Vec::from_iter(stored.page.monitor_names()))
+        .await?;
     let specs = monitors::latest_specs(tx, organisation, ids.into_values().collect()).await?;
     let labels = specs.into_values().map(|spec| (spec.name, spec.labels)).collect();
 
@@ -63,7 +72,8 @@ async fn apply_step(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Resu
         AnnouncementChange::Revise(occurrence) => {
             let id = announcements::update(tx, key, &occurrence).await?;
             let Some(mut row) = lock_post(tx, key, id).await? else { return Ok(()) };
-            row.post.title = occurrence.title; row.post.components = occurrence.components;
+            row.post.title = occurrence.title;
+            row.post.components = occurrence.components;
             row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
@@ -71,11 +81,14 @@ async fn apply_step(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Resu
             let id = announcements::remove(tx, key, &time).await?;
             let is_open = |row: &StoredPost| row.post.ended_at(now).is_none();
             // If the post is no longer open, the next run announces the new time in a new post.
-            let Some(mut row) = lock_post(tx, key, id).await?.filter(is_open) else { return Ok(()) };
+            let Some(mut row) = lock_post(tx, key, id).await?.filter(is_open) else {
+                return Ok(());
+            };
             announcements::insert(tx, key, &occurrence, row.post.id).await?;
             if let Some(updated_at) = occurrence.reschedule(&mut row.post, now) {
                 let post_key = (key.page_id, row.post.id);
-                status_subscribers::enqueue_update(tx, organisation, post_key, updated_at, now).await?;
+                status_subscribers::enqueue_update(tx, organisation, post_key, updated_at, now)
+                    .await?;
             }
             row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await

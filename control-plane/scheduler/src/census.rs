@@ -17,11 +17,15 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
         WHERE resolved_at IS NULL GROUP BY scope";
 
     update_gauges(shared, COUNT_AGENTS, &shared.metrics.agents, &labels::agent_states()).await?;
-    update_gauges(shared, COUNT_INCIDENTS, &shared.metrics.incidents_open, &labels::scopes()).await?;
+    update_gauges(shared, COUNT_INCIDENTS, &shared.metrics.incidents_open, &labels::scopes())
+        .await?;
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    shared.metrics.results_behind_seconds.set(states::max_result_lag(&mut tx, None, now).await?.as_secs());
+    shared
+        .metrics
+        .results_behind_seconds
+        .set(states::max_result_lag(&mut tx, None, now).await?.as_secs());
     Ok(())
 }
 

@@ -4,7 +4,7 @@
 //! Ingest flags the monitors to examine. Each run reads one page of them, and locks only the
 //! monitors that need updating.
 
-use crate::task::{TaskResult, TaskContext, Worker};
+use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -79,8 +79,17 @@ async fn apply_changes(
     let mut summary = EvaluationSummary::default();
     let mut changes = Vec::new();
     for planned in plan_changes(&mut tx, shared, organisation_id, ids).await? {
-        certificates::set_warnings(&mut tx, (organisation_id, planned.monitor_id), planned.warning_state).await?;
-        changes.extend(planned.incident.inspect(|incident| summary.record_change(&incident.subject.name, &incident.change)));
+        certificates::set_warnings(
+            &mut tx,
+            (organisation_id, planned.monitor_id),
+            planned.warning_state,
+        )
+        .await?;
+        changes.extend(
+            planned.incident.inspect(|incident| {
+                summary.record_change(&incident.subject.name, &incident.change)
+            }),
+        );
     }
 
     let now = tx.now().await?;
@@ -102,25 +111,33 @@ async fn plan_changes(
     let is_enabled = settings.certificates.warnings_enabled(is_upgraded);
 
     let subjects = ids.iter().map(MonitorId::to_string).collect();
-    let mut open_incidents = incidents::load_open_by_track(tx, organisation_id, kind, subjects, true).await?;
+    let mut open_incidents =
+        incidents::load_open_by_track(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
     let mut observed_certs = certificates::load_observed(tx, organisation_id, ids.clone()).await?;
     let specs = states::load_specs(tx, organisation_id, &ids).await?;
     let warned_ids = open_incidents.values().filter_map(|(incident, _)| incident.monitor_id());
-    let warned_monitors = states::load_monitors(tx, organisation_id, &Vec::from_iter(warned_ids)).await?;
+    let warned_monitors =
+        states::load_monitors(tx, organisation_id, &Vec::from_iter(warned_ids)).await?;
 
     let mut changes = Vec::new();
-    for (monitor_id, warning_state) in certificates::load_warnings(tx, organisation_id, ids).await? {
+    for (monitor_id, warning_state) in certificates::load_warnings(tx, organisation_id, ids).await?
+    {
         let Some((_, _, spec)) = specs.iter().find(|(id, ..)| *id == monitor_id) else {
             changes.push(MonitorChange { monitor_id, warning_state: None, incident: None });
             continue;
         };
 
         let (incident, open) = open_incidents.remove(&monitor_id.to_string()).unzip();
-        let votes =
-            warned_monitors.iter().filter(|monitor| monitor.monitor_id == monitor_id).flat_map(|monitor| &monitor.regions);
+        let votes = warned_monitors
+            .iter()
+            .filter(|monitor| monitor.monitor_id == monitor_id)
+            .flat_map(|monitor| &monitor.regions);
         let input = Input {
-            voters: votes.filter(|vote| vote.vote_exclusion.is_none()).map(|vote| vote.region.clone()).collect(),
+            voters: votes
+                .filter(|vote| vote.vote_exclusion.is_none())
+                .map(|vote| vote.region.clone())
+                .collect(),
             spec,
             is_enabled,
             certificates: observed_certs.remove(&monitor_id).unwrap_or_default(),

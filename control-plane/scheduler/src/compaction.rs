@@ -5,10 +5,11 @@
 //! process exits between the two, the database is unchanged.
 
 use crate::limits::{
-    MIN_COMPACTION_AGE, MAX_CHECKS_PER_COMPACTION, MAX_SERIES_PER_COMPACTION, COMPACTION_INTERVAL, CONVERSION_BATCH_SIZE,
+    COMPACTION_INTERVAL, CONVERSION_BATCH_SIZE, MAX_CHECKS_PER_COMPACTION,
+    MAX_SERIES_PER_COMPACTION, MIN_COMPACTION_AGE,
 };
 use crate::table::COMPACTION;
-use crate::task::{TaskResult, TaskContext, Worker};
+use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, ProcessId};
@@ -55,7 +56,9 @@ pub async fn run_once(
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(false) };
     let has_more_checks = compact(shared, &lease).await?;
-    Ok(convert_legacy_results(shared, &lease, progress).await? || redact_legacy_results(shared, &lease).await? || has_more_checks)
+    Ok(convert_legacy_results(shared, &lease, progress).await?
+        || redact_legacy_results(shared, &lease).await?
+        || has_more_checks)
 }
 
 /// Redacts secrets from a batch of results stored by an older version.
@@ -115,7 +118,8 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
         compaction::write(&mut tx, batch, now).await?;
         let results_cutoff = retention_cutoff(retention.results_days);
         let summaries_cutoff = retention_cutoff(retention.uptime_days);
-        deleted += compaction::delete_expired(&mut tx, series, results_cutoff, summaries_cutoff).await?;
+        deleted +=
+            compaction::delete_expired(&mut tx, series, results_cutoff, summaries_cutoff).await?;
     }
     tx.commit().await?;
 
@@ -149,15 +153,15 @@ async fn convert_legacy_results(
     };
     // The verdicts must be rebuilt before any of the monitor's results are converted.
     let legacy_verdicts = if is_new_monitor {
-rebuild_legacy_verdicts(&mut tx, organisation_id, monitor_id).await?
-} else {
-Vec::new()
-};
+        rebuild_legacy_verdicts(&mut tx, organisation_id, monitor_id).await?
+    } else {
+        Vec::new()
+    };
     let remaining_monitors = if is_new_monitor {
-Some(monitors::count_from(&mut tx, organisation_id, monitor_id).await?)
-} else {
-None
-};
+        Some(monitors::count_from(&mut tx, organisation_id, monitor_id).await?)
+    } else {
+        None
+    };
     drop(tx);
 
     let results = packed.result_count;
@@ -192,7 +196,8 @@ async fn rebuild_legacy_verdicts(
     let revisions = history::load_revisions(tx, organisation_id, monitor_id, now).await?;
     let Some(latest) = revisions.last() else { return Ok(Vec::new()) };
     let gap_ms = Thresholds::from_spec(&latest.spec).stale_after;
-    let monitored_ranges = results::monitored_periods(tx, organisation_id, monitor_id, gap_ms).await?;
+    let monitored_ranges =
+        results::monitored_periods(tx, organisation_id, monitor_id, gap_ms).await?;
     let incidents = uptime::past_incidents(tx, organisation_id, monitor_id).await?;
     Ok(reconstruct_changes(&monitored_ranges, &incidents))
 }

@@ -4,7 +4,7 @@
 //! timer picks up orders created by other processes. No lease is needed, because two schedulers
 //! signing the same order produce identical results.
 
-use crate::limits::{CONFIRMATION_SIGNING_BATCH_SIZE, CONFIRMATION_EXPIRY_BATCH_SIZE};
+use crate::limits::{CONFIRMATION_EXPIRY_BATCH_SIZE, CONFIRMATION_SIGNING_BATCH_SIZE};
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_control_services::shared::Shared;
@@ -31,9 +31,11 @@ pub enum ConfirmationError {
 pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let orders = confirmations::list_unsigned(&mut tx, now, CONFIRMATION_SIGNING_BATCH_SIZE).await?;
+    let orders =
+        confirmations::list_unsigned(&mut tx, now, CONFIRMATION_SIGNING_BATCH_SIZE).await?;
     let has_expired = confirmations::any_expired(&mut tx, now).await?;
-    let signing_keys = load_signing_keys(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
+    let signing_keys =
+        load_signing_keys(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
     if orders.is_empty() && !has_expired {
         return Ok(());
@@ -45,7 +47,8 @@ pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
         let envelope = sign(order, &signing_keys[&order.agent_id])?;
         signed += u64::from(confirmations::store_envelope(&mut tx, order, &envelope).await?);
     }
-    let expired = confirmations::close_expired(&mut tx, now, CONFIRMATION_EXPIRY_BATCH_SIZE).await?;
+    let expired =
+        confirmations::close_expired(&mut tx, now, CONFIRMATION_EXPIRY_BATCH_SIZE).await?;
     tx.commit().await?;
 
     shared.metrics.confirmation_orders_signed_total.inc_by(signed);

@@ -3,11 +3,11 @@
 //! While the database lists a key that the process lacks, the task reloads the key files. It also
 //! publishes which keys the process holds, and activates a new key once every process has it.
 
-use crate::limits::{KEY_STATE_REFRESH_INTERVAL, KEY_POLL_INTERVAL};
-use crate::task::{TaskResult, TaskContext, Worker};
+use crate::limits::{KEY_POLL_INTERVAL, KEY_STATE_REFRESH_INTERVAL};
+use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, KeyState, KnownKey};
+use hyperverge_control_base::keys::{self, KeyKind, KeyState, KnownKey, OnMissingKey};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
@@ -49,7 +49,8 @@ async fn run_once(
     let before = local_key_state(shared);
     let is_missing_key = known_keys.iter().any(|key| !before.held.contains(&key.fingerprint));
     // Ignore read errors, because a key file may be briefly incomplete while it is being copied.
-    let files = is_missing_key.then(|| keys::load(&shared.settings(), needs_assignment_key, OnMissingKey::Fail));
+    let files = is_missing_key
+        .then(|| keys::load(&shared.settings(), needs_assignment_key, OnMissingKey::Fail));
     let result = shared.keys.reconcile(files.and_then(Result::ok).as_ref(), &known_keys);
 
     let after = local_key_state(shared);
@@ -68,8 +69,9 @@ async fn publish_key_state(
     last_published: &mut LastPublished,
 ) -> Result<(), StoreError> {
     let is_rotating = known_keys.iter().any(|key| key.state == KeyState::Next);
-    let is_fresh =
-        |(last, published_at): &(KeyHolder, Instant)| *last == holder && published_at.elapsed() < KEY_STATE_REFRESH_INTERVAL;
+    let is_fresh = |(last, published_at): &(KeyHolder, Instant)| {
+        *last == holder && published_at.elapsed() < KEY_STATE_REFRESH_INTERVAL
+    };
     if !is_rotating && last_published.as_ref().is_some_and(is_fresh) {
         return Ok(());
     }
@@ -89,6 +91,9 @@ fn local_key_state(shared: &Shared) -> KeyHolder {
     KeyHolder {
         process: format!("{} (pid {})", system.nodename().to_string_lossy(), std::process::id()),
         held: shared.keys.all_fingerprints(),
-        in_use: KeyKind::ALL.map(|kind| shared.keys.current_fingerprint(kind)).into_iter().collect(),
+        in_use: KeyKind::ALL
+            .map(|kind| shared.keys.current_fingerprint(kind))
+            .into_iter()
+            .collect(),
     }
 }

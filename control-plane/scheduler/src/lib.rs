@@ -39,4 +39,4 @@ pub mod traces;
 pub mod trials;
 pub mod upkeep;
 
-pub use task::{TaskContext, Task};
+pub use task::{Task, TaskContext};

@@ -30,7 +30,8 @@ const KIND: SubjectKind = SubjectKind::Objective;
 
 /// Updates the SLOs of each organisation whose lease this process holds, continuing after errors.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
-    let organisations = objectives::organisations_to_evaluate(&mut shared.store.read().await?).await?;
+    let organisations =
+        objectives::organisations_to_evaluate(&mut shared.store.read().await?).await?;
     let mut result = Ok(());
     for organisation in organisations {
         result = result.and(update_organisation(shared, organisation).await);
@@ -38,11 +39,15 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     result
 }
 
-async fn update_organisation(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
+async fn update_organisation(
+    shared: &Shared,
+    organisation: OrganisationId,
+) -> Result<(), StoreError> {
     let Some(mut tx) = begin_with_lease(shared, organisation).await? else { return Ok(()) };
     // Add a millisecond so that half-open ranges include changes made at this instant.
     let now = tx.now().await? + TimeDelta::MILLISECOND;
-    let all_objectives: Vec<StoredObjective> = definitions::find(&mut tx, organisation, None).await?;
+    let all_objectives: Vec<StoredObjective> =
+        definitions::find(&mut tx, organisation, None).await?;
 
     for open in incidents::open_platform_incidents(&mut tx, organisation).await? {
         let Some(id) = open.subject_id.parse().ok().filter(|_| open.subject_kind == KIND) else {
@@ -50,17 +55,23 @@ async fn update_organisation(shared: &Shared, organisation: OrganisationId) -> R
         };
         if all_objectives.iter().all(|objective| objective.id != id) {
             let name = &open.subject_name;
-            update_incident(&mut tx, organisation, (id, name), None, |current| incident::deleted_condition(name, current))
-                .await?;
+            update_incident(&mut tx, organisation, (id, name), None, |current| {
+                incident::deleted_condition(name, current)
+            })
+            .await?;
         }
     }
     tx.commit().await?;
 
-    let history_start = |objective: &StoredObjective| objective.spec.range(now).start.min(now - MAX_BURN_WINDOW);
+    let history_start =
+        |objective: &StoredObjective| objective.spec.range(now).start.min(now - MAX_BURN_WINDOW);
     let since = all_objectives.iter().map(history_start).min().unwrap_or(now);
-    let known_monitors = uptime_history::load_known_monitors(&mut shared.store.read().await?, organisation, since).await?;
+    let known_monitors =
+        uptime_history::load_known_monitors(&mut shared.store.read().await?, organisation, since)
+            .await?;
     let recipients =
-        channels::load_recipient_resolver(&mut shared.store.read().await?, organisation, now).await?;
+        channels::load_recipient_resolver(&mut shared.store.read().await?, organisation, now)
+            .await?;
 
     for batch in all_objectives.chunks(BATCH_SIZE) {
         let mut histories = Vec::new();
@@ -72,14 +83,22 @@ async fn update_organisation(shared: &Shared, organisation: OrganisationId) -> R
             }
             let range = history_start(objective)..now;
             histories.push(
-                load_history_and_exemptions(shared, organisation, &objective.spec, (&known_monitors, &recipients), &range).await?,
+                load_history_and_exemptions(
+                    shared,
+                    organisation,
+                    &objective.spec,
+                    (&known_monitors, &recipients),
+                    &range,
+                )
+                .await?,
             );
         }
 
         let Some(mut tx) = begin_with_lease(shared, organisation).await? else { return Ok(()) };
         for (objective, (history, exempt_channels)) in batch.iter().zip(&histories) {
             let StoredObjective { id, spec, .. } = objective;
-            let budget = Budget::from_timeline(&history.corrected, spec.target, &spec.range(now), now);
+            let budget =
+                Budget::from_timeline(&history.corrected, spec.target, &spec.range(now), now);
             let condition = |open: Option<&OpenIncident>| {
                 incident::condition((spec, &budget), (history, exempt_channels), open, now)
             };
@@ -107,14 +126,25 @@ async fn load_history_and_exemptions(
     let members = spec.selection().select(known_monitors, range);
     let mut audience = Audience::new(spec, recipients);
     let full_history =
-        load_history(&shared.store, organisation, (spec, &members), range, Some(&mut audience)).await?;
+        load_history(&shared.store, organisation, (spec, &members), range, Some(&mut audience))
+            .await?;
 
     let mut exempt_channels = BTreeSet::new();
     let recent_range = range.end - MAX_BURN_WINDOW..range.end;
-    let notified_channels = if full_history.should_alert(spec, range.end) { audience.split_notified_channels() } else { Vec::new() };
+    let notified_channels = if full_history.should_alert(spec, range.end) {
+        audience.split_notified_channels()
+    } else {
+        Vec::new()
+    };
     for (channel, mut channel_audience) in notified_channels {
-        let channel_history =
-            load_history(&shared.store, organisation, (spec, &members), &recent_range, Some(&mut channel_audience)).await?;
+        let channel_history = load_history(
+            &shared.store,
+            organisation,
+            (spec, &members),
+            &recent_range,
+            Some(&mut channel_audience),
+        )
+        .await?;
         exempt_channels.extend((!channel_history.should_alert(spec, range.end)).then_some(channel));
     }
     Ok((full_history, exempt_channels))
@@ -122,9 +152,13 @@ async fn load_history_and_exemptions(
 
 /// Starts a transaction that acquires or renews the organisation's lease. Returns `None` if another
 /// process holds it.
-async fn begin_with_lease(shared: &Shared, organisation: OrganisationId) -> Result<Option<Tx>, StoreError> {
+async fn begin_with_lease(
+    shared: &Shared,
+    organisation: OrganisationId,
+) -> Result<Option<Tx>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = OBJECTIVES.acquire_organisation_lease(&mut tx, organisation, shared.instance_id).await?;
+    let lease =
+        OBJECTIVES.acquire_organisation_lease(&mut tx, organisation, shared.instance_id).await?;
     Ok(lease.map(|_| tx))
 }
 
@@ -135,13 +169,20 @@ fn build_state(
     now: Timestamp,
 ) -> ObjectiveState {
     let window = spec.range(now);
-    let burn_rate = |window_ms| (format_elapsed(window_ms), burn::burn_rate(&history.corrected, spec.target, window_ms, now));
+    let burn_rate = |window_ms| {
+        (
+            format_elapsed(window_ms),
+            burn::burn_rate(&history.corrected, spec.target, window_ms, now),
+        )
+    };
     ObjectiveState {
         at: ApiTimestamp::from(now),
         from: ApiTimestamp::from(window.start),
         to: ApiTimestamp::from(window.end),
         budget: ErrorBudget {
-            status: budget.current_status(history.corrected.state_at(now - TimeDelta::MILLISECOND)).into(),
+            status: budget
+                .current_status(history.corrected.state_at(now - TimeDelta::MILLISECOND))
+                .into(),
             ..ErrorBudget::new(budget, history.measured.time_spent(window.start..now).uptime())
         },
         curve: budget.burn_down_curve(&history.corrected, &(window.start..now)),

@@ -1,6 +1,6 @@
 //! Emails scheduled reports. After downtime, a report is sent for each missed period.
 
-use crate::limits::{REPORT_EMAIL_TIMEOUT, MAX_REPORT_ATTACHMENT_BYTES};
+use crate::limits::{MAX_REPORT_ATTACHMENT_BYTES, REPORT_EMAIL_TIMEOUT};
 use hyperverge_control_core::ids::ReportScheduleId;
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_control_core::report::{ScheduleSpec, retry_at};
@@ -40,11 +40,12 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
             return tx.commit().await;
         }
 
-        let claim_until = now + 2 * TimeDelta::from_std( REPORT_EMAIL_TIMEOUT);
+        let claim_until = now + 2 * TimeDelta::from_std(REPORT_EMAIL_TIMEOUT);
         let email = report_mails::claim(&mut tx, started_at, claim_until).await?;
         let Some(email) = email else { return tx.commit().await };
         let may_wait = started_at - email.queued_at() < MAX_HISTORY_WAIT;
-        if may_wait && record::is_incomplete(&mut tx, email.organisation_id, email.period.end).await?
+        if may_wait
+            && record::is_incomplete(&mut tx, email.organisation_id, email.period.end).await?
         {
             report_mails::postpone(&mut tx, &email, started_at + HISTORY_POLL_INTERVAL).await?;
             tx.commit().await?;
@@ -53,7 +54,9 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
         bulk_mails::consume_budget(&mut tx, budget, 1, now).await?;
         tx.commit().await?;
 
-        let result = tokio::time::timeout(REPORT_EMAIL_TIMEOUT, send_report(shared, &email, &mut cache)).await;
+        let result =
+            tokio::time::timeout(REPORT_EMAIL_TIMEOUT, send_report(shared, &email, &mut cache))
+                .await;
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
         let retry = |reason: String| Err((reason, retry_at(email.attempts, now)));
@@ -64,14 +67,16 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
                 | AttemptResult::Undeliverable { error: why }
                 | AttemptResult::Gone { error: why },
             )) => Err((why, None)),
-            Ok(Ok(AttemptResult::Failed { error: why, .. } | AttemptResult::Unknown { error: why })) => {
-                retry(why)
-            }
+            Ok(Ok(
+                AttemptResult::Failed { error: why, .. } | AttemptResult::Unknown { error: why },
+            )) => retry(why),
             Ok(Err(error)) => retry(error.to_string()),
             Err(_) => retry("the mail server did not answer in time".to_owned()),
         };
 
-        if let Err((reason, _)) = &outcome { warn!(schedule = %email.schedule_id, why = reason, "a report was not mailed"); }
+        if let Err((reason, _)) = &outcome {
+            warn!(schedule = %email.schedule_id, why = reason, "a report was not mailed");
+        }
         report_mails::finish_attempt(&mut tx, &email, outcome).await?;
         tx.commit().await?;
     }
@@ -86,7 +91,8 @@ async fn send_report(
     let schedule = ScheduleSpec::TABLE
         .get(&mut shared.store.read().await?, organisation, email.schedule_id)
         .await?;
-    let Some(schedule) = schedule.filter(|schedule| schedule.spec.to.contains(&email.recipient)) else {
+    let Some(schedule) = schedule.filter(|schedule| schedule.spec.to.contains(&email.recipient))
+    else {
         return Ok(AttemptResult::Gone { error: "the recipient was removed".to_owned() });
     };
 

@@ -1,6 +1,6 @@
 //! The loop that runs each task in [`crate::table`] and waits between its runs.
 
-use crate::task::{Backlog, OnStop, Pause, TaskContext, Task, TaskError};
+use crate::task::{Backlog, OnStop, Pause, Task, TaskContext, TaskError};
 use futures_util::future::BoxFuture;
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{Store, StoreError, states};
@@ -53,7 +53,8 @@ impl Task {
                 let elapsed = started.elapsed();
                 let is_ingest_behind = self.yields_to_ingest(backlog)
                     && is_catching_up(&process.shared.store).await.unwrap_or(false);
-                let mut delay = self.next_delay(RunSummary { backlog, elapsed, is_ingest_behind }, &mut busy_time);
+                let mut delay = self
+                    .next_delay(RunSummary { backlog, elapsed, is_ingest_behind }, &mut busy_time);
                 delay.pause += worker.take_pause();
                 if process.stop.run_until_cancelled(self.sleep(&process, delay)).await.is_none() {
                     break;
@@ -64,7 +65,11 @@ impl Task {
     }
 
     /// Records a successful run in the metrics, or logs the error and returns `None`.
-    fn record_outcome(&self, process: &TaskContext, outcome: Result<Backlog, TaskError>) -> Option<Backlog> {
+    fn record_outcome(
+        &self,
+        process: &TaskContext,
+        outcome: Result<Backlog, TaskError>,
+    ) -> Option<Backlog> {
         match &outcome {
             Ok(_) => {
                 let last_success = &process.shared.metrics.task_last_success_timestamp_seconds;
@@ -86,13 +91,19 @@ impl Task {
 
     /// Returns the delay before the next run. `busy_time` accumulates the time spent running since
     /// the backlog was last empty.
-    fn next_delay(&self, RunSummary { backlog, elapsed, is_ingest_behind }: RunSummary, busy_time: &mut Duration) -> RunDelay {
+    fn next_delay(
+        &self,
+        RunSummary { backlog, elapsed, is_ingest_behind }: RunSummary,
+        busy_time: &mut Duration,
+    ) -> RunDelay {
         let idle = |idle| RunDelay { pause: Duration::ZERO, idle };
         let Some(backlog) = backlog else { return idle(self.period) };
         *busy_time = if backlog == Backlog::Empty { Duration::ZERO } else { *busy_time + elapsed };
 
         match (backlog, self.pause) {
-            (Backlog::Empty, Pause::AfterRound(backoff)) => idle(backoff.delay_for(elapsed).max(self.period)),
+            (Backlog::Empty, Pause::AfterRound(backoff)) => {
+                idle(backoff.delay_for(elapsed).max(self.period))
+            }
             (Backlog::Empty, _) => idle(self.period),
             (Backlog::Deferrable, Pause::InLongBacklog(backoff))
                 if is_ingest_behind && *busy_time > YIELD_TO_INGEST_AFTER =>
@@ -112,7 +123,9 @@ impl Task {
         }
         match self.signal {
             Some(signal) => {
-                tokio::time::timeout(delay.idle, signal(&process.shared.wake).notified()).await.ok();
+                tokio::time::timeout(delay.idle, signal(&process.shared.wake).notified())
+                    .await
+                    .ok();
                 sleep(MIN_INTERVAL).await;
             }
             None => sleep(delay.idle + MIN_INTERVAL).await,
@@ -132,36 +145,60 @@ mod tests {
     use crate::table::{COMPACTION, OBJECTIVES, RECORD};
 
     /// Returns the pause and the idle time that follow a run, in seconds.
-    fn delay_secs(task: &Task, backlog: Option<Backlog>, elapsed_secs: u64, busy_time: &mut Duration) -> (u64, u64) {
-        let delay = task
-            .next_delay(RunSummary { backlog, elapsed: Duration::from_secs(elapsed_secs), is_ingest_behind: false }, busy_time);
+    fn delay_secs(
+        task: &Task,
+        backlog: Option<Backlog>,
+        elapsed_secs: u64,
+        busy_time: &mut Duration,
+    ) -> (u64, u64) {
+        let delay = task.next_delay(
+            RunSummary {
+                backlog,
+                elapsed: Duration::from_secs(elapsed_secs),
+                is_ingest_behind: false,
+            },
+            busy_time,
+        );
         (delay.pause.as_secs(), delay.idle.as_secs())
     }
 
     #[test]
     fn slow_run_extends_period_up_to_limit() {
-        let delay_after = |backlog, elapsed| delay_secs(&OBJECTIVES, backlog, elapsed, &mut Duration::default());
-        assert_eq!([0, 1, 60].map(|elapsed| delay_after(Some(Backlog::Empty), elapsed).1), [10, 19, 120]);
+        let delay_after =
+            |backlog, elapsed| delay_secs(&OBJECTIVES, backlog, elapsed, &mut Duration::default());
+        assert_eq!(
+            [0, 1, 60].map(|elapsed| delay_after(Some(Backlog::Empty), elapsed).1),
+            [10, 19, 120]
+        );
         assert_eq!(delay_after(None, 60), (0, 10), "a failed round is repeated after the period");
     }
 
     #[test]
     fn long_backlog_is_throttled_unless_urgent() {
         let mut busy_time = Duration::ZERO;
-        let mut delay_after = |backlog, elapsed| delay_secs(&RECORD, Some(backlog), elapsed, &mut busy_time);
+        let mut delay_after =
+            |backlog, elapsed| delay_secs(&RECORD, Some(backlog), elapsed, &mut busy_time);
         assert_eq!(delay_after(Backlog::Deferrable, 60), (0, 0));
         assert_eq!(delay_after(Backlog::Deferrable, 1), (4, 0));
         assert_eq!(delay_after(Backlog::Deferrable, 5), (10, 0));
         assert_eq!(delay_after(Backlog::Urgent, 5), (0, 0));
         assert_eq!(delay_after(Backlog::Empty, 5), (0, 1));
-        assert_eq!(delay_after(Backlog::Deferrable, 5), (0, 0), "a new backlog starts at full speed");
+        assert_eq!(
+            delay_after(Backlog::Deferrable, 5),
+            (0, 0),
+            "a new backlog starts at full speed"
+        );
     }
 
     #[test]
     fn non_urgent_backlog_yields_to_ingest() {
         let mut busy_time = Duration::ZERO;
         let mut pause_after = |backlog| {
-            let summary = RunSummary { backlog: Some(backlog), elapsed: YIELD_TO_INGEST_AFTER, is_ingest_behind: true };
+            let summary = RunSummary {
+                backlog: Some(backlog),
+                elapsed: YIELD_TO_INGEST_AFTER,
+                is_ingest_behind: true,
+            };
             RECORD.next_delay(summary, &mut busy_time).pause.as_secs()
         };
         let backlogs = [Backlog::Deferrable, Backlog::Deferrable, Backlog::Urgent, Backlog::Empty];
@@ -170,6 +207,9 @@ mod tests {
 
     #[test]
     fn unthrottled_task_drains_backlog_without_delay() {
-        assert_eq!(delay_secs(&COMPACTION, Some(Backlog::Deferrable), 99, &mut Duration::default()), (0, 0));
+        assert_eq!(
+            delay_secs(&COMPACTION, Some(Backlog::Deferrable), 99, &mut Duration::default()),
+            (0, 0)
+        );
     }
 }

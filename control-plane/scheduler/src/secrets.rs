@@ -2,13 +2,13 @@
 //! unreachable.
 
 use crate::table;
-use crate::task::{Backlog, TaskResult, TaskContext, Worker};
+use crate::task::{Backlog, TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::secret::{StaleSecret, condition};
 use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_services::secrets::{SecretManagers, PropagateError, propagate_to_owners};
+use hyperverge_control_services::secrets::{PropagateError, SecretManagers, propagate_to_owners};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::audit::{self, AuditEvent, Author, Diff};
 use hyperverge_control_store::incidents::{self, Subject};
@@ -41,9 +41,15 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.begin().await?;
     let lease_ms = settings.secrets.refresh() / 2;
-    if leases::acquire(&mut tx, OrganisationId::nil(), table::SECRETS.name, shared.instance_id, lease_ms)
-        .await?
-        .is_none()
+    if leases::acquire(
+        &mut tx,
+        OrganisationId::nil(),
+        table::SECRETS.name,
+        shared.instance_id,
+        lease_ms,
+    )
+    .await?
+    .is_none()
     {
         return Ok(());
     }
@@ -52,15 +58,19 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
 
     let managers = SecretManagers::new(&settings, shared.roots());
     for organisation in organisations {
-        let secrets = named_secrets::list_managed(&mut shared.store.read().await?, organisation).await?;
-        let values =
-            managers.fetch_all(organisation, secrets.iter().filter_map(parse_source).collect()).await;
+        let secrets =
+            named_secrets::list_managed(&mut shared.store.read().await?, organisation).await?;
+        let values = managers
+            .fetch_all(organisation, secrets.iter().filter_map(parse_source).collect())
+            .await;
         for secret in &secrets {
             let Some(value) = parse_source(secret).and_then(|source| values.get(&source)) else {
                 continue;
             };
             let value = value.clone().map_err(|error| error.to_string());
-            if let Some(reason) = store_refresh_result(shared, organisation, secret, value.as_deref()).await? {
+            if let Some(reason) =
+                store_refresh_result(shared, organisation, secret, value.as_deref()).await?
+            {
                 store_refresh_result(shared, organisation, secret, Err(&reason)).await?;
             }
         }
@@ -85,11 +95,16 @@ async fn store_refresh_result(
 ) -> Result<Option<String>, StoreError> {
     let mut tx = shared.store.begin().await?;
     let row = SECRETS.lock(&mut tx, organisation, original.id).await?;
-    let Some(mut row) = row.filter(|row| row.revision == original.revision) else { return Ok(None) };
+    let Some(mut row) = row.filter(|row| row.revision == original.revision) else {
+        return Ok(None);
+    };
 
     let now = tx.now().await?;
-    let has_changed = value.is_ok_and(|value| row.set_value(&shared.keys, organisation, value, now));
-    if let (Err(reason), None) = (value, row.failing_since) { warn!(secret = row.name, why = reason, "the secret cannot be refreshed; its value stays"); }
+    let has_changed =
+        value.is_ok_and(|value| row.set_value(&shared.keys, organisation, value, now));
+    if let (Err(reason), None) = (value, row.failing_since) {
+        warn!(secret = row.name, why = reason, "the secret cannot be refreshed; its value stays");
+    }
     row.failure = value.err().cloned();
     row.failing_since = row.failure.as_ref().and(row.failing_since.or(Some(now)));
     row.refreshed_at = value.ok().map(|_| now).or(row.refreshed_at);
@@ -130,7 +145,9 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
     let secrets = named_secrets::list_managed(&mut tx, organisation).await?;
     let now = tx.now().await?;
     for &manager in SecretManagerKind::VARIANTS {
-        let manager_secrets = secrets.iter().filter(|secret| parse_source(secret).is_some_and(|parsed| parsed.manager == manager));
+        let manager_secrets = secrets
+            .iter()
+            .filter(|secret| parse_source(secret).is_some_and(|parsed| parsed.manager == manager));
         let refreshed_at = manager_secrets.clone().filter_map(|secret| secret.refreshed_at).max();
         let to_stale = |secret: &StoredSecret| {
             Some(StaleSecret {
@@ -145,8 +162,10 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
         let id = <&str>::from(manager).to_owned();
         let subject = Subject { kind, name: id.clone(), id };
         let times = (shared.settings().secrets.refresh(), now);
-        let condition = |open: Option<&_>| condition((manager, refreshed_at), &stale_secrets, open, times);
-        incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now).await?;
+        let condition =
+            |open: Option<&_>| condition((manager, refreshed_at), &stale_secrets, open, times);
+        incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now)
+            .await?;
     }
 
     tx.commit().await?;

@@ -1,7 +1,9 @@
 //! The table of periodic tasks, with the role, period, signal, lease and throttling of each.
 
-use crate::limits::{CONFIRMATION_POLL_INTERVAL, KEY_POLL_INTERVAL, STATUS_PAGE_CACHE_TTL, TRACE_POLL_INTERVAL};
-use crate::task::{OnStop, Pause, TaskContext, Cooldown, Task, TaskBody};
+use crate::limits::{
+    CONFIRMATION_POLL_INTERVAL, KEY_POLL_INTERVAL, STATUS_PAGE_CACHE_TTL, TRACE_POLL_INTERVAL,
+};
+use crate::task::{Cooldown, OnStop, Pause, Task, TaskBody, TaskContext};
 use crate::{
     announcements, capacity, census, certificates, channels, compaction, confirmations, correlator,
     job_reports, keys, latency, liveness, objectives, planner, presence, record, report_mails,
@@ -113,7 +115,10 @@ const BACKLOG_THROTTLE: Pause = Pause::InLongBacklog(Cooldown { factor: 4, max: 
 
 /// Returns the tasks that `process` runs for `role`. With `None`, returns the tasks that run in
 /// every process.
-pub fn tasks_for_role(process: &TaskContext, role: Option<Role>) -> impl Iterator<Item = &'static Task> {
+pub fn tasks_for_role(
+    process: &TaskContext,
+    role: Option<Role>,
+) -> impl Iterator<Item = &'static Task> {
     let has_role = role.is_none_or(|role| process.roles.contains(role));
     ALL.iter().filter(move |task| has_role && task.role == role && (task.is_enabled)(process))
 }

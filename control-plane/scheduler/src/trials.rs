@@ -11,7 +11,7 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::trials::{self, UnsignedTrial};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
-use hyperverge_protocol::monitor::{to_agent_json, sends_traceparent};
+use hyperverge_protocol::monitor::{sends_traceparent, to_agent_json};
 use hyperverge_protocol::wire::TrialOrder;
 use prost::Message;
 
@@ -19,8 +19,10 @@ use prost::Message;
 pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let orders = trials::list_unsigned(&mut tx, &shared.keys, now, TRIAL_SIGNING_BATCH_SIZE).await?;
-    let signing_keys = load_signing_keys(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
+    let orders =
+        trials::list_unsigned(&mut tx, &shared.keys, now, TRIAL_SIGNING_BATCH_SIZE).await?;
+    let signing_keys =
+        load_signing_keys(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
     if orders.is_empty() {
         return Ok(());

@@ -5,7 +5,7 @@
 //! minutes and is finished in the background. Processes that share a file may harmlessly duplicate
 //! the work.
 
-use crate::task::{Backlog, TaskResult, TaskContext, Worker};
+use crate::task::{Backlog, TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{OverwriteProgress, Store};
@@ -43,7 +43,8 @@ impl Worker for Scrubber {
         self.0.pages_read += progress.pages_read;
         self.0.pages_overwritten += progress.pages_overwritten;
         if progress.is_done && self.0.pages_read > 0 {
-            let OverwriteProgress { pages_read, pages_overwritten, .. } = std::mem::take(&mut self.0);
+            let OverwriteProgress { pages_read, pages_overwritten, .. } =
+                std::mem::take(&mut self.0);
             info!(
                 pages_read,
                 pages_overwritten, "removed what deleted rows left in the database file"

@@ -3,7 +3,7 @@
 //! The caller waits for the result, so every query is bounded.
 
 use crate::limits::{MAX_BACKTEST_INCIDENTS, MAX_BACKTEST_MISSED_RANGES, MAX_BACKTEST_RESULTS};
-use hyperverge_control_core::backtest::{Outage, BacktestParams, Report, build_report};
+use hyperverge_control_core::backtest::{BacktestParams, Outage, Report, build_report};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::history::{self, LoadOptions, MonitorSpan};
@@ -34,13 +34,19 @@ pub async fn backtest(
         return Err(BacktestError::TooManyResults);
     }
 
-    let depth = LoadOptions { max_results: MAX_BACKTEST_RESULTS, max_missed_ranges: MAX_BACKTEST_MISSED_RANGES, include_messages: false };
+    let depth = LoadOptions {
+        max_results: MAX_BACKTEST_RESULTS,
+        max_missed_ranges: MAX_BACKTEST_MISSED_RANGES,
+        include_messages: false,
+    };
     let (history, read_stats) = history::load_span(&mut tx, span, depth).await?;
     let requested_span = MonitorSpan { from: request.from, ..span };
-    let sent: Vec<Outage> = history::load_outages(&mut tx, requested_span, MAX_BACKTEST_INCIDENTS).await?;
+    let sent: Vec<Outage> =
+        history::load_outages(&mut tx, requested_span, MAX_BACKTEST_INCIDENTS).await?;
     drop(tx);
 
-    let task = tokio::task::spawn_blocking(move || build_report(&request, &history, sent, read_stats));
+    let task =
+        tokio::task::spawn_blocking(move || build_report(&request, &history, sent, read_stats));
     Ok(task.await?)
 }
 

@@ -25,7 +25,8 @@ const REQUEST_BUCKETS: &[f64] =
 const TASK_BUCKETS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0];
 /// Histogram buckets for the delay until a notification is delivered, in seconds.
-const NOTIFICATION_DELAY_BUCKETS: &[f64] = &[1.0, 2.5, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 300.0, 900.0, 3600.0];
+const NOTIFICATION_DELAY_BUCKETS: &[f64] =
+    &[1.0, 2.5, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 300.0, 900.0, 3600.0];
 
 /// All of the control plane's metrics.
 #[derive(Debug, Clone)]
@@ -195,7 +196,8 @@ mod tests {
 
     #[test]
     fn metrics_reference_matches_catalogue() {
-        let (_, rest) = METRICS_REFERENCE.split_once("<!-- control plane -->\n").expect("a begin mark");
+        let (_, rest) =
+            METRICS_REFERENCE.split_once("<!-- control plane -->\n").expect("a begin mark");
         let (table, _) = rest.split_once("<!-- /control plane -->").expect("an end mark");
         assert_eq!(
             table,
@@ -210,9 +212,13 @@ mod tests {
         let text = metrics.render().expect("written");
         for Entry { name, labels, lazy_reason, .. } in metrics.entries() {
             let prefixes = [format!("{name}{{"), format!("{name}_bucket{{"), format!("{name} ")];
-            let is_present = text.lines().any(|line| prefixes.iter().any(|prefix| line.starts_with(prefix)));
+            let is_present =
+                text.lines().any(|line| prefixes.iter().any(|prefix| line.starts_with(prefix)));
             let is_lazy = lazy_reason.is_some_and(|reason| !reason.is_empty());
-            assert_eq!(is_present, !is_lazy, "{name} {labels:?}: series from the start, or why not");
+            assert_eq!(
+                is_present, !is_lazy,
+                "{name} {labels:?}: series from the start, or why not"
+            );
         }
 
         let sent =

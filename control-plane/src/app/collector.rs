@@ -33,12 +33,19 @@ pub(super) fn start(shared: &Arc<Shared>) {
 
 /// Runs `ingest_task` while periodically exporting spans for stored checks, with a final export
 /// after the task finishes.
-pub(super) async fn run_with_span_export(shared: Arc<Shared>, ingest_task: impl Future<Output = ()>) {
+pub(super) async fn run_with_span_export(
+    shared: Arc<Shared>,
+    ingest_task: impl Future<Output = ()>,
+) {
     let Some(exporter) = shared.spans.get() else { return ingest_task.await };
 
     let ingest_done = CancellationToken::new();
     let export_loop = async {
-        while ingest_done.run_until_cancelled(tokio::time::sleep(SPAN_EXPORT_INTERVAL)).await.is_some() {
+        while ingest_done
+            .run_until_cancelled(tokio::time::sleep(SPAN_EXPORT_INTERVAL))
+            .await
+            .is_some()
+        {
             exporter.export_checks(&shared.store).await;
         }
         exporter.export_checks(&shared.store).await;

@@ -1,7 +1,7 @@
 //! Opens the database at startup, allowing for PostgreSQL starting after the control plane.
 
 use crate::limits::DATABASE_CONNECT_BACKOFF;
-use hyperverge_control_base::settings::{LoadedSettings, ConfigLoader};
+use hyperverge_control_base::settings::{ConfigLoader, LoadedSettings};
 use hyperverge_control_services::secrets::read_settings;
 use hyperverge_control_store::{Store, StoreError, UrlSource};
 use hyperverge_logging::warn;
@@ -29,7 +29,8 @@ pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<S
 pub(super) fn url_source(source: ConfigLoader) -> UrlSource {
     UrlSource(Arc::new(move || {
         let log_error = |error: &_| warn!(%error, "the configuration cannot be read again");
-        let LoadedSettings { settings, errors, .. } = read_settings(&source).inspect_err(log_error).ok()?;
+        let LoadedSettings { settings, errors, .. } =
+            read_settings(&source).inspect_err(log_error).ok()?;
         errors.iter().for_each(log_error);
         Some(settings.database.url.expose().to_owned())
     }))

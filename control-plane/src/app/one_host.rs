@@ -23,13 +23,19 @@ pub(super) async fn invite_owner(shared: &Shared, host: &SingleHostSetup) -> any
 
 /// Issues a token to the local agent once an owner exists. This polls the database, because the
 /// owner can also be created by `organisation create`.
-pub(super) async fn enrol_agent(shared: Arc<Shared>, host: SingleHostSetup, stop: CancellationToken) {
+pub(super) async fn enrol_agent(
+    shared: Arc<Shared>,
+    host: SingleHostSetup,
+    stop: CancellationToken,
+) {
     let enrolment = async {
         while !host.is_complete() {
             match issue_local_agent_token(&shared).await {
                 Ok(Some(token)) => return host.complete(&token),
                 Ok(None) => {}
-                Err(error) => error!(error = error_chain(&error), "this host's agent has no token yet"),
+                Err(error) => {
+                    error!(error = error_chain(&error), "this host's agent has no token yet")
+                }
             }
             tokio::time::sleep(OWNER_POLL_INTERVAL).await;
         }

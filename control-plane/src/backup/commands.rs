@@ -60,10 +60,10 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), true)?;
     let created = if args.writes_to_stdout() {
-super::stream(&settings, &passphrase, &mut std::io::stdout()).await?
-} else {
-super::create(&settings, &args.file, args.overwrite, &passphrase).await?
-};
+        super::stream(&settings, &passphrase, &mut std::io::stdout()).await?
+    } else {
+        super::create(&settings, &args.file, args.overwrite, &passphrase).await?
+    };
 
     let contents = match created.dump_command {
         None => format!("database and keys, {}", format_size(created.size_bytes)),
@@ -73,7 +73,11 @@ super::create(&settings, &args.file, args.overwrite, &passphrase).await?
     };
     Ok(format!(
         "{}: {contents}\nOnly the passphrase opens the keys. Keep it in another place than the backup.\n",
-        if args.writes_to_stdout() { "standard output".into() } else { args.file.to_string_lossy() }
+        if args.writes_to_stdout() {
+            "standard output".into()
+        } else {
+            args.file.to_string_lossy()
+        }
     ))
 }
 
@@ -92,8 +96,11 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
     lines.extend(restored.archived_paths.iter().map(describe_kept));
     let summary = &restored.cleanup;
     if summary.unsent_count > 0 {
-        lines.push(format!("Not sent, because it waited in the backup ({}):", summary.unsent_count));
-        lines.extend(summary.unsent.iter().map(|notification| format!("  {}", format_unsent(notification))));
+        lines
+            .push(format!("Not sent, because it waited in the backup ({}):", summary.unsent_count));
+        lines.extend(
+            summary.unsent.iter().map(|notification| format!("  {}", format_unsent(notification))),
+        );
         let omitted = summary.unsent_count - summary.unsent.len() as i64;
         if omitted > 0 {
             lines.push(format!("  and {omitted} more"));

@@ -4,13 +4,13 @@
 //! named `FILE.incomplete` until it has been written and synced, so a file with the final name is
 //! always complete. An incomplete file is removed by the next backup to the same path.
 
-use super::manifest::{self, BackupManifest, BackupContents};
 use super::fingerprints::{self, StoredKey};
 use super::keys::EncryptedKeys;
-use super::{BackupError, Passphrase, database_error, io_error, fs_util, postgres};
+use super::manifest::{self, BackupContents, BackupManifest};
+use super::{BackupError, Passphrase, database_error, fs_util, io_error, postgres};
 use crate::limits::BACKUP_HEADROOM_BYTES;
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, Keys};
+use hyperverge_control_base::keys::{self, KeyKind, Keys, OnMissingKey};
 use hyperverge_control_base::settings::Settings;
 use sqlx::Connection;
 use std::fs::{self, File, Metadata, OpenOptions, TryLockError};
@@ -47,7 +47,10 @@ pub async fn create(
             None
         }
         None => {
-            ensure_keys_match(&keys, &fingerprints::load_from_postgres(settings.database.url.expose()).await?)?;
+            ensure_keys_match(
+                &keys,
+                &fingerprints::load_from_postgres(settings.database.url.expose()).await?,
+            )?;
             Some(postgres::dump_command(settings.database.url.expose(), file))
         }
     };
@@ -56,7 +59,11 @@ pub async fn create(
     let manifest = BackupManifest {
         program_version: env!("CARGO_PKG_VERSION").into(),
         created_at: clock::wall(),
-        contents: if dump_command.is_some() { BackupContents::Keys } else { BackupContents::Database },
+        contents: if dump_command.is_some() {
+            BackupContents::Keys
+        } else {
+            BackupContents::Database
+        },
         keys: EncryptedKeys::encrypt(&encoded_keys, passphrase),
     };
     manifest.write(&pending.temp_path).await?;
@@ -94,12 +101,15 @@ pub async fn stream(
 async fn snapshot_database(database: &Path, destination: &Path) -> Result<(), BackupError> {
     let name = || database.display().to_string();
     File::open(database).map_err(io_error(database))?;
-    let mut connection = manifest::open_read_only(database).await.map_err(database_error(name()))?;
+    let mut connection =
+        manifest::open_read_only(database).await.map_err(database_error(name()))?;
 
     let size_sql = "SELECT (SELECT * FROM pragma_page_size)
         * ((SELECT * FROM pragma_page_count) - (SELECT * FROM pragma_freelist_count))";
-    let size: i64 =
-        sqlx::query_scalar(size_sql).fetch_one(&mut connection).await.map_err(database_error(name()))?;
+    let size: i64 = sqlx::query_scalar(size_sql)
+        .fetch_one(&mut connection)
+        .await
+        .map_err(database_error(name()))?;
     fs_util::ensure_free_space(destination, size.unsigned_abs() + BACKUP_HEADROOM_BYTES)?;
 
     let target = destination.to_str().ok_or_else(|| BackupError::InvalidFile {
@@ -115,7 +125,8 @@ async fn snapshot_database(database: &Path, destination: &Path) -> Result<(), Ba
 /// restore.
 fn ensure_keys_match(keys: &Keys, stored_keys: &[StoredKey]) -> Result<(), BackupError> {
     let is_unknown = |kind: &KeyKind| stored_keys.iter().all(|key| key.kind != *kind);
-    let mismatched = fingerprints::find_missing(keys, stored_keys).or(KeyKind::ALL.into_iter().find(is_unknown));
+    let mismatched =
+        fingerprints::find_missing(keys, stored_keys).or(KeyKind::ALL.into_iter().find(is_unknown));
     mismatched.map_or(Ok(()), |kind| Err(BackupError::KeyMismatch(kind.name())))
 }
 
@@ -142,12 +153,14 @@ impl PendingBackup {
 
         // Another backup may have finished and renamed the file between `open` and `try_lock`.
         let same_inode = |on_disk: Metadata, opened: Metadata| on_disk.ino() == opened.ino();
-        let is_same_file = fs::metadata(&temp_path).and_then(|on_disk| Ok(same_inode(on_disk, handle.metadata()?)));
+        let is_same_file = fs::metadata(&temp_path)
+            .and_then(|on_disk| Ok(same_inode(on_disk, handle.metadata()?)));
         if !is_same_file.unwrap_or(false) {
             return Err(BackupError::ConcurrentBackup(final_path.to_owned()));
         }
 
-        let pending = Self { temp_path, final_path: final_path.to_owned(), handle, finished: false };
+        let pending =
+            Self { temp_path, final_path: final_path.to_owned(), handle, finished: false };
         // Discard any data left by an interrupted backup.
         fs::remove_file(fs_util::with_suffix(&pending.temp_path, "-journal")).ok();
         pending.handle.set_len(0).map_err(io_error(&pending.temp_path))?;

@@ -8,10 +8,10 @@ use super::{ReencryptReport, SecretKind, UnreadableSecret};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_api::create::response_encryption_context;
-use hyperverge_control_base::keys::{Keys, DecryptError};
+use hyperverge_control_base::keys::{DecryptError, Keys};
 use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId};
 use hyperverge_control_services::notify::{
-    previous_keys_context, signing_secret_context, private_key_context,
+    previous_keys_context, private_key_context, signing_secret_context,
 };
 use hyperverge_control_store::assignments::part_encryption_context;
 use hyperverge_control_store::channel_secrets::config_encryption_context;
@@ -36,7 +36,10 @@ impl Reencryptor<'_> {
 }
 
 /// Re-encrypts every encrypted column in the database.
-pub(crate) async fn reencrypt_all(tx: &mut Tx, reencryptor: &Reencryptor<'_>) -> Result<ReencryptReport, StoreError> {
+pub(crate) async fn reencrypt_all(
+    tx: &mut Tx,
+    reencryptor: &Reencryptor<'_>,
+) -> Result<ReencryptReport, StoreError> {
     let mut result = ReencryptReport::default();
     let report = &mut result;
     for column in [
@@ -176,7 +179,11 @@ async fn reencrypt_column(
 
 /// Re-encrypts the responses to idempotent create requests. These are cached for a day, and may
 /// contain a secret that is only shown once.
-async fn reencrypt_cached_responses(tx: &mut Tx, reencryptor: &Reencryptor<'_>, report: &mut ReencryptReport) -> Result<(), StoreError> {
+async fn reencrypt_cached_responses(
+    tx: &mut Tx,
+    reencryptor: &Reencryptor<'_>,
+    report: &mut ReencryptReport,
+) -> Result<(), StoreError> {
     const SELECT_SQL: &str = "SELECT organisation_id, idempotency_key, body FROM idempotency_keys
         WHERE body <> ''";
     const UPDATE_SQL: &str = "UPDATE idempotency_keys SET body = $3
@@ -187,7 +194,9 @@ async fn reencrypt_cached_responses(tx: &mut Tx, reencryptor: &Reencryptor<'_>, 
         let key: String = row.get("idempotency_key")?;
         let old_ciphertext = STANDARD.decode(row.get::<String>("body")?).unwrap_or_default();
         // Skip responses that can't be decrypted, since they are unusable and expire within a day.
-        if let Ok(ciphertext) = reencryptor.reencrypt(&response_encryption_context(organisation, &key), &old_ciphertext) {
+        if let Ok(ciphertext) =
+            reencryptor.reencrypt(&response_encryption_context(organisation, &key), &old_ciphertext)
+        {
             let values = params![organisation, key, STANDARD.encode(ciphertext)];
             report.count += tx.execute(UPDATE_SQL, values).await?;
         }
@@ -217,7 +226,11 @@ async fn reencrypt_subscribers(
 
 /// Re-encrypts the monitor revisions that agents may still need. Decryption failures are ignored
 /// here, and only reported for a monitor's current spec.
-async fn reencrypt_revisions(tx: &mut Tx, reencryptor: &Reencryptor<'_>, report: &mut ReencryptReport) -> Result<(), StoreError> {
+async fn reencrypt_revisions(
+    tx: &mut Tx,
+    reencryptor: &Reencryptor<'_>,
+    report: &mut ReencryptReport,
+) -> Result<(), StoreError> {
     const SELECT_SQL: &str = "SELECT organisation_id, monitor_id, revision, sealed_spec
         FROM monitor_revisions WHERE sealed_spec IS NOT NULL
             AND (organisation_id, monitor_id, revision) > ($1, $2, $3)
@@ -231,7 +244,9 @@ async fn reencrypt_revisions(tx: &mut Tx, reencryptor: &Reencryptor<'_>, report:
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("monitor_id")?, row.get("revision")?);
             let old_ciphertext: Vec<u8> = row.get("sealed_spec")?;
-            if let Ok(ciphertext) = reencryptor.reencrypt(&spec_encryption_context(cursor.0, cursor.1), &old_ciphertext) {
+            if let Ok(ciphertext) =
+                reencryptor.reencrypt(&spec_encryption_context(cursor.0, cursor.1), &old_ciphertext)
+            {
                 let values = params![cursor.0, cursor.1, cursor.2, ciphertext, old_ciphertext];
                 report.count += tx.execute(UPDATE_SQL, values).await?;
             }
@@ -244,7 +259,11 @@ async fn reencrypt_revisions(tx: &mut Tx, reencryptor: &Reencryptor<'_>, report:
 
 /// Re-encrypts signed assignment sets, which contain monitor specs. A set that can't be decrypted
 /// is reissued.
-async fn reencrypt_assignment_sets(tx: &mut Tx, reencryptor: &Reencryptor<'_>, report: &mut ReencryptReport) -> Result<(), StoreError> {
+async fn reencrypt_assignment_sets(
+    tx: &mut Tx,
+    reencryptor: &Reencryptor<'_>,
+    report: &mut ReencryptReport,
+) -> Result<(), StoreError> {
     const SELECT_SQL: &str = "SELECT organisation_id, agent_id, part, sealed_payload
         FROM assignment_set_parts WHERE (organisation_id, agent_id, part) > ($1, $2, $3)
         ORDER BY organisation_id, agent_id, part LIMIT 16";

@@ -32,7 +32,9 @@ pub(super) async fn load_from_sqlite(file: &Path) -> Result<Vec<StoredKey>, Back
         "SELECT COUNT(*) FROM sqlite_schema WHERE name IN ('key_fingerprints', 'other_keys')";
     let read = async {
         let mut database = manifest::open_read_only(file).await?;
-        let rows = match fingerprints_sql(sqlx::query_scalar(COUNT_TABLES_SQL).fetch_one(&mut database).await?) {
+        let rows = match fingerprints_sql(
+            sqlx::query_scalar(COUNT_TABLES_SQL).fetch_one(&mut database).await?,
+        ) {
             Some(sql) => sqlx::query_as(sql).fetch_all(&mut database).await?,
             None => Vec::new(),
         };
@@ -49,7 +51,8 @@ pub(super) async fn load_from_postgres(urls: &str) -> Result<Vec<StoredKey>, Bac
         // Use a transaction, so that a connection pooler sends all statements to the same session.
         let mut tx = connection.begin().await?;
         sqlx::raw_sql(hyperverge_control_store::RESET_SEARCH_PATH).execute(&mut *tx).await?;
-        let table_count = sqlx::query_scalar(COUNT_TABLES_SQL).persistent(false).fetch_one(&mut *tx).await?;
+        let table_count =
+            sqlx::query_scalar(COUNT_TABLES_SQL).persistent(false).fetch_one(&mut *tx).await?;
         let rows = match fingerprints_sql(table_count) {
             Some(sql) => sqlx::query_as(sql).persistent(false).fetch_all(&mut *tx).await?,
             None => Vec::new(),

@@ -101,7 +101,11 @@ pub(super) fn conflicting_keys<'a>(dir: &Path, files: &'a [KeyFile]) -> Vec<&'a 
 
 /// Writes the key files to `dir`, first saving any conflicting files in the `archive_name`
 /// subdirectory.
-pub(super) fn install_keys(dir: &Path, files: &[KeyFile], archive_name: &str) -> Result<(), BackupError> {
+pub(super) fn install_keys(
+    dir: &Path,
+    files: &[KeyFile],
+    archive_name: &str,
+) -> Result<(), BackupError> {
     for file in conflicting_keys(dir, files) {
         let old = dir.join(file.name);
         let archived = dir.join(archive_name).join(file.name);
@@ -124,7 +128,8 @@ pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupErro
         fs::remove_file(&temp_path).ok();
         let write = || {
             let mut options = OpenOptions::new();
-            let mut temp_file = options.write(true).create_new(true).mode(file.mode).open(&temp_path)?;
+            let mut temp_file =
+                options.write(true).create_new(true).mode(file.mode).open(&temp_path)?;
             temp_file.write_all(file.text.as_bytes())?;
             temp_file.set_permissions(fs::Permissions::from_mode(file.mode))?;
             temp_file.sync_all()
@@ -139,7 +144,11 @@ pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupErro
 
 /// Replaces the SQLite file `old` with `new`, keeping the old file at `archive_path`. One of the
 /// two databases is in place at all times.
-pub(super) fn install_database(new: &Path, old: &Path, archive_path: &Path) -> Result<(), BackupError> {
+pub(super) fn install_database(
+    new: &Path,
+    old: &Path,
+    archive_path: &Path,
+) -> Result<(), BackupError> {
     if old.exists() {
         let linked = fs::hard_link(old, archive_path).or_else(|error| match error.kind() {
             io::ErrorKind::AlreadyExists => Err(error),
@@ -154,7 +163,8 @@ pub(super) fn install_database(new: &Path, old: &Path, archive_path: &Path) -> R
     for suffix in ["-wal", "-shm", "-journal"] {
         let leftover = with_suffix(old, suffix);
         if leftover.exists() {
-            fs::rename(&leftover, with_suffix(archive_path, suffix)).map_err(io_error(&leftover))?;
+            fs::rename(&leftover, with_suffix(archive_path, suffix))
+                .map_err(io_error(&leftover))?;
         }
     }
 

@@ -7,7 +7,7 @@
 use super::Passphrase;
 use argon2::{Algorithm, Argon2, Params, Version};
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{EncodedKeys, DecryptError, seal};
+use hyperverge_control_base::keys::{DecryptError, EncodedKeys, seal};
 use rand::RngExt;
 
 const ARGON2_MEMORY_KIB: u32 = 64 * 1_024;
@@ -27,7 +27,12 @@ impl EncryptedKeys {
     pub(super) fn encrypt(keys: &EncodedKeys, passphrase: &Passphrase) -> Self {
         let salt = clock::rng().random::<[u8; 16]>().to_vec();
         let plaintext = serde_json::to_vec(keys).expect("texts become JSON");
-        let ciphertext = seal::encrypt(&derive_key(passphrase, &salt), ENCRYPTION_CONTEXT, &plaintext, &mut clock::rng());
+        let ciphertext = seal::encrypt(
+            &derive_key(passphrase, &salt),
+            ENCRYPTION_CONTEXT,
+            &plaintext,
+            &mut clock::rng(),
+        );
         Self { salt, ciphertext }
     }
 
@@ -37,14 +42,19 @@ impl EncryptedKeys {
         if self.salt.len() < argon2::MIN_SALT_LEN {
             return Err(DecryptError::AuthenticationFailed);
         }
-        let plaintext = seal::decrypt(&derive_key(passphrase, &self.salt), ENCRYPTION_CONTEXT, &self.ciphertext)?;
+        let plaintext = seal::decrypt(
+            &derive_key(passphrase, &self.salt),
+            ENCRYPTION_CONTEXT,
+            &self.ciphertext,
+        )?;
         serde_json::from_slice(&plaintext).map_err(|_| DecryptError::AuthenticationFailed)
     }
 }
 
 fn derive_key(passphrase: &Passphrase, salt: &[u8]) -> [u8; 32] {
     let mut key = [0; 32];
-    let params = Params::new(ARGON2_MEMORY_KIB, ARGON2_PASSES, ARGON2_LANES, Some(key.len())).expect("good parameters");
+    let params = Params::new(ARGON2_MEMORY_KIB, ARGON2_PASSES, ARGON2_LANES, Some(key.len()))
+        .expect("good parameters");
     Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
         .hash_password_into(passphrase.as_bytes(), salt, &mut key)
         .expect("the salt and the passphrase have a length that Argon2 takes");

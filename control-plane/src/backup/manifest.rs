@@ -69,14 +69,16 @@ impl BackupManifest {
             .bind(FORMAT_VERSION)
             .bind(&self.program_version)
             .bind(self.created_at.as_millis());
-        let insert = insert.bind(self.contents.as_str()).bind(&self.keys.salt).bind(&self.keys.ciphertext);
+        let insert =
+            insert.bind(self.contents.as_str()).bind(&self.keys.salt).bind(&self.keys.ciphertext);
         insert.execute(&mut connection).await.map_err(to_error())?;
         connection.close().await.map_err(to_error())
     }
 
     /// Reads the manifest of the backup at `path`.
     pub(super) async fn read(path: &Path) -> Result<Self, BackupError> {
-        let invalid_file = |reason: &str| BackupError::InvalidFile { path: path.into(), reason: reason.into() };
+        let invalid_file =
+            |reason: &str| BackupError::InvalidFile { path: path.into(), reason: reason.into() };
         std::fs::File::open(path).map_err(super::io_error(path))?;
         let not_a_backup = |_| invalid_file("is not a HyperVerge backup, or it is damaged");
         let mut connection = open_read_only(path).await.map_err(not_a_backup)?;
@@ -89,7 +91,9 @@ impl BackupManifest {
         }
 
         let contents: String = row.try_get("holds").map_err(not_a_backup)?;
-        let contents = [BackupContents::Database, BackupContents::Keys].into_iter().find(|variant| variant.as_str() == contents);
+        let contents = [BackupContents::Database, BackupContents::Keys]
+            .into_iter()
+            .find(|variant| variant.as_str() == contents);
         let manifest = Self {
             program_version: version,
             created_at: Timestamp::from_millis(row.try_get("created_at").map_err(not_a_backup)?),

@@ -4,7 +4,7 @@
 //! No progress is stored. Instead, each run compares every table with its source and copies the
 //! tables that differ, so the result is correct even if the control plane ran between attempts.
 
-use super::other_sessions::{SqliteLockProbe, with_application_name, ensure_url_not_in_use};
+use super::other_sessions::{SqliteLockProbe, ensure_url_not_in_use, with_application_name};
 use crate::limits::COPY_PROGRESS_INTERVAL;
 use anyhow::{Context, Result, ensure};
 use hyperverge_control_base::clock;
@@ -49,7 +49,8 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
     );
 
     let version = source.data_version().await?;
-    let mut target = Target::connect(&with_application_name(url)).await.context("the new database")?;
+    let mut target =
+        Target::connect(&with_application_name(url)).await.context("the new database")?;
     if target.is_installed().await? {
         ensure!(
             databases_match(&mut source, &mut target).await.unwrap_or(false),
@@ -100,7 +101,11 @@ async fn copy_tables(source: &mut Source, target: &mut Target) -> Result<u64> {
     report_progress("verifying the copy");
     for (table, checksum) in tables.iter().zip(&checksums) {
         let checksums_match = target.checksum(table).await? == *checksum;
-        ensure!(checksums_match, "the copy of {} differs from its source; run this again", table.name);
+        ensure!(
+            checksums_match,
+            "the copy of {} differs from its source; run this again",
+            table.name
+        );
         target.finalise_table(table).await?;
     }
     Ok(checksums.iter().map(|checksum| checksum.rows).sum())
@@ -115,7 +120,10 @@ async fn copy_table(
     let rows = source.count(table).await?;
     let existing = target.checksum(table).await?;
     if existing.rows == rows && existing == source.checksum(table).await? {
-        report_progress(&format!("{label}: {}", if rows == 0 { "empty" } else { "already copied" }));
+        report_progress(&format!(
+            "{label}: {}",
+            if rows == 0 { "empty" } else { "already copied" }
+        ));
         return Ok(existing);
     }
 

@@ -23,28 +23,28 @@
 
 pub mod commands;
 mod create;
-mod manifest;
+pub(crate) mod encrypted_columns;
 pub(crate) mod fingerprints;
+pub(crate) mod fs_util;
 mod keys;
+mod manifest;
 mod migrate;
 pub(crate) mod other_sessions;
 mod passphrase;
-pub(crate) mod fs_util;
+mod post_restore;
 mod postgres;
 mod reencrypt_report;
 mod restore;
 mod rotate;
-pub(crate) mod encrypted_columns;
-mod post_restore;
 
 pub use create::{CreatedBackup, create, stream};
 pub use migrate::{MigrateArgs, migrate_to};
 pub use other_sessions::InUseError;
 pub use passphrase::{Passphrase, PassphraseError};
+pub use post_restore::{CleanupSummary, UnsentMessage, clean_up_after_restore};
 pub use reencrypt_report::{ReencryptReport, SecretKind, UnreadableSecret};
 pub use restore::{RestoreOutcome, restore};
 pub use rotate::{RotationOutcome, rotate_wrapping_key};
-pub use post_restore::{CleanupSummary, UnsentMessage, clean_up_after_restore};
 
 use hyperverge_control_base::keys::KeyFileError;
 use hyperverge_control_store::StoreError;

@@ -46,17 +46,25 @@ pub(crate) async fn ensure_not_in_use(settings: &Settings) -> Result<(), BackupE
 
 pub(super) async fn ensure_url_not_in_use(url: &str) -> Result<(), BackupError> {
     if let Some(file) = sqlite_file(url) {
-        return if file.exists() { SqliteLockProbe::open(&file)?.ensure_not_in_use() } else { Ok(()) };
+        return if file.exists() {
+            SqliteLockProbe::open(&file)?.ensure_not_in_use()
+        } else {
+            Ok(())
+        };
     }
 
     let mut connection = postgres::connect(&with_application_name(url)).await?;
     let start = clock::monotonic();
     loop {
-        let others = describe_other_sessions(&mut connection).await.map_err(super::database_error("database.url"))?;
+        let others = describe_other_sessions(&mut connection)
+            .await
+            .map_err(super::database_error("database.url"))?;
         match others {
             None => return connection.close().await.map_err(super::database_error("database.url")),
             // Retry briefly, because the server takes a moment to notice that a process has exited.
-            Some(_) if start.elapsed() < SESSION_CLOSE_TIMEOUT => tokio::time::sleep(POLL_INTERVAL).await,
+            Some(_) if start.elapsed() < SESSION_CLOSE_TIMEOUT => {
+                tokio::time::sleep(POLL_INTERVAL).await
+            }
             Some(others) => return Err(InUseError::Postgres(others).into()),
         }
     }
@@ -77,7 +85,9 @@ pub(super) fn with_application_name(urls: &str) -> String {
     postgres_urls::server_urls(urls).into_iter().map(add_name).collect::<Vec<String>>().join(",")
 }
 
-async fn describe_other_sessions(connection: &mut PgConnection) -> Result<Option<String>, sqlx::Error> {
+async fn describe_other_sessions(
+    connection: &mut PgConnection,
+) -> Result<Option<String>, sqlx::Error> {
     let rows = sqlx::query(OTHER_SESSIONS_SQL).persistent(false).fetch_all(connection).await?;
     let others: Vec<String> = rows
         .iter()

@@ -71,8 +71,12 @@ impl Passphrase {
             return Self::new(&read_first_line(input.lock()).map_err(PassphraseError::ReadStdin)?);
         }
 
-        let passphrase = Self::new(&prompt_hidden("Passphrase of the backup: ").map_err(PassphraseError::ReadStdin)?)?;
-        if confirm && prompt_hidden("Once more: ").map_err(PassphraseError::ReadStdin)? != passphrase.0 {
+        let passphrase = Self::new(
+            &prompt_hidden("Passphrase of the backup: ").map_err(PassphraseError::ReadStdin)?,
+        )?;
+        if confirm
+            && prompt_hidden("Once more: ").map_err(PassphraseError::ReadStdin)? != passphrase.0
+        {
             return Err(PassphraseError::Mismatch);
         }
         Ok(passphrase)
@@ -80,7 +84,10 @@ impl Passphrase {
 
     fn from_file(path: &Path) -> Result<Self, PassphraseError> {
         let result = File::open(path).and_then(|file| read_first_line(io::BufReader::new(file)));
-        Self::new(&result.map_err(|source| PassphraseError::ReadFile { path: path.to_owned(), source })?)
+        Self::new(
+            &result
+                .map_err(|source| PassphraseError::ReadFile { path: path.to_owned(), source })?,
+        )
     }
 
     pub(super) fn as_bytes(&self) -> &[u8] {
@@ -124,7 +131,9 @@ mod tests {
 
     #[test]
     fn passphrase_length_is_validated() {
-        let text = |text: &str| Passphrase::new(text).map(|passphrase| passphrase.0).map_err(|e| e.to_string());
+        let text = |text: &str| {
+            Passphrase::new(text).map(|passphrase| passphrase.0).map_err(|e| e.to_string())
+        };
         assert_eq!(text("correct horse\r\n").as_deref(), Ok("correct horse"));
         assert_eq!(text(" twelve chars ").as_deref(), Ok(" twelve chars "));
         assert!(text("eleven char").unwrap_err().contains("at least 12 characters"));

@@ -18,7 +18,7 @@
 use crate::limits::MAX_UNSENT_LISTED;
 use hyperverge_control_base::keys::{KeyKind, KeyState};
 use hyperverge_control_core::incident::fleet::is_offline_cause;
-use hyperverge_control_core::incident::{Resolution, ClosureReason};
+use hyperverge_control_core::incident::{ClosureReason, Resolution};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::evaluation;
@@ -73,9 +73,12 @@ pub async fn clean_up_after_restore(store: &Store) -> Result<CleanupSummary, Sto
 async fn retire_unused_link_keys(tx: &mut Tx) -> Result<bool, StoreError> {
     let known_keys = key_fingerprints::list(tx).await?;
     let agents = agents::list_all_enrolled(tx).await?;
-    let mut missing_kinds = agents.iter().flat_map(|agent| agent.trusted_keys.missing_kinds(&known_keys));
+    let mut missing_kinds =
+        agents.iter().flat_map(|agent| agent.trusted_keys.missing_kinds(&known_keys));
     if missing_kinds.any(|kind| kind == KeyKind::Link) {
-        return Ok(known_keys.iter().any(|key| key.kind == KeyKind::Link && key.state == KeyState::Old));
+        return Ok(known_keys
+            .iter()
+            .any(|key| key.kind == KeyKind::Link && key.state == KeyState::Old));
     }
     key_fingerprints::delete(tx, KeyKind::Link, KeyState::Old).await.map(|()| false)
 }
@@ -93,7 +96,8 @@ async fn resolve_silently(
             return Ok(());
         };
         let ending = ClosureReason::BackupRestored;
-        evaluation::reset_monitor(tx, organisation_id, monitor_id, &monitor.spec, ending, now).await?;
+        evaluation::reset_monitor(tx, organisation_id, monitor_id, &monitor.spec, ending, now)
+            .await?;
         return Ok(());
     }
 
@@ -113,8 +117,12 @@ async fn resolve_silently(
         name: name.clone(),
     };
     let summary = format!("{name} was restored from a backup while its incident was open");
-    let restored =
-        |_: Option<&_>| Resolution::for_warning(summary, "a backup was restored").resolve_without_recovery(ClosureReason::BackupRestored);
+    let restored = |_: Option<&_>| {
+        Resolution::for_warning(summary, "a backup was restored")
+            .resolve_without_recovery(ClosureReason::BackupRestored)
+    };
     let evidence = serde_json::json!({ "ending": ClosureReason::BackupRestored });
-    incidents::apply_condition(tx, organisation_id, &subject, restored, evidence, now).await.map(drop)
+    incidents::apply_condition(tx, organisation_id, &subject, restored, evidence, now)
+        .await
+        .map(drop)
 }

@@ -68,7 +68,8 @@ pub(super) async fn connect(urls: &str) -> Result<PgConnection, BackupError> {
     let to_error = || database_error("database.url");
     let servers = postgres_urls::parse_servers(urls).map_err(to_error())?;
     let server = writable_postgres(&servers).await;
-    let server = server.map_err(|reason| BackupError::Rejected(format!("database.url: {reason}")))?;
+    let server =
+        server.map_err(|reason| BackupError::Rejected(format!("database.url: {reason}")))?;
     PgConnection::connect_with(&server).await.map_err(to_error())
 }
 

@@ -4,9 +4,9 @@
 //! replaced, followed by the database in a single rename. A control plane that starts between those
 //! two steps rejects the keys. If the process is killed, run `restore` again.
 
-use super::manifest::{self, BackupManifest, BackupContents};
+use super::fs_util::{self, sqlite_file, with_suffix};
+use super::manifest::{self, BackupContents, BackupManifest};
 use super::other_sessions::{SqliteLockProbe, ensure_not_in_use};
-use super::fs_util::{self, with_suffix, sqlite_file};
 use super::post_restore::{CleanupSummary, clean_up_after_restore};
 use super::{BackupError, Passphrase, database_error, fingerprints, io_error, postgres};
 use crate::limits::BACKUP_HEADROOM_BYTES;
@@ -40,29 +40,37 @@ pub async fn restore(
     replace: bool,
     passphrase: &Passphrase,
 ) -> Result<RestoreOutcome, BackupError> {
-    let invalid_file = |reason: &str| BackupError::InvalidFile { path: file.to_owned(), reason: reason.into() };
+    let invalid_file =
+        |reason: &str| BackupError::InvalidFile { path: file.to_owned(), reason: reason.into() };
     let manifest = BackupManifest::read(file).await?;
     let keys = manifest.keys.decrypt(passphrase).ok().and_then(|encoded| encoded.decode());
-    let keys = keys.ok_or_else(|| invalid_file("the passphrase is wrong, or the file is damaged"))?;
+    let keys =
+        keys.ok_or_else(|| invalid_file("the passphrase is wrong, or the file is damaged"))?;
 
-    let created_at = utc(manifest.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
+    let created_at =
+        utc(manifest.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
     let archive_name =
         utc(clock::wall().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
     let key_files = key_files_to_write(settings, &keys)?;
     let restorer = Restorer { settings, file, key_files, replace, archive_name };
 
-    let (cleanup, archived_paths) = match (manifest.contents, sqlite_file(settings.database.url.expose())) {
-        (BackupContents::Database, Some(database)) => restorer.restore_sqlite(&manifest, &database).await?,
-        (BackupContents::Keys, None) => restorer.restore_postgres(&keys).await?,
-        (BackupContents::Database, None) => {
-            return Err(invalid_file("holds a SQLite database, but database.url names PostgreSQL"));
-        }
-        (BackupContents::Keys, Some(_)) => {
-            return Err(invalid_file(
-                "belongs to a PostgreSQL database, but database.url names SQLite",
-            ));
-        }
-    };
+    let (cleanup, archived_paths) =
+        match (manifest.contents, sqlite_file(settings.database.url.expose())) {
+            (BackupContents::Database, Some(database)) => {
+                restorer.restore_sqlite(&manifest, &database).await?
+            }
+            (BackupContents::Keys, None) => restorer.restore_postgres(&keys).await?,
+            (BackupContents::Database, None) => {
+                return Err(invalid_file(
+                    "holds a SQLite database, but database.url names PostgreSQL",
+                ));
+            }
+            (BackupContents::Keys, Some(_)) => {
+                return Err(invalid_file(
+                    "belongs to a PostgreSQL database, but database.url names SQLite",
+                ));
+            }
+        };
     Ok(RestoreOutcome { created_at, cleanup, archived_paths })
 }
 
@@ -78,7 +86,8 @@ fn key_files_to_write(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, 
         }
 
         let configured = keys::read_seeds(settings, kind);
-        let configured = configured.map_err(|error| BackupError::Rejected(telemetry::error_chain(&error)))?;
+        let configured =
+            configured.map_err(|error| BackupError::Rejected(telemetry::error_chain(&error)))?;
         // One match is enough, because the backup may contain keys that have since been retired and
         // removed from the configuration.
         if !seeds.iter().any(|seed| configured.contains(seed)) {
@@ -130,7 +139,11 @@ impl Restorer<'_> {
     }
 
     /// Copies the backup to `staging_path`, verifies the copy and prepares it for use.
-    async fn stage_database(&self, manifest: &BackupManifest, staging_path: &Path) -> Result<CleanupSummary, BackupError> {
+    async fn stage_database(
+        &self,
+        manifest: &BackupManifest,
+        staging_path: &Path,
+    ) -> Result<CleanupSummary, BackupError> {
         // Remove any files left by an interrupted restore.
         remove_database(staging_path);
         let size = fs::metadata(self.file).map_err(io_error(self.file))?.len();
@@ -142,21 +155,29 @@ impl Restorer<'_> {
         result
     }
 
-    async fn copy_and_prepare(&self, manifest: &BackupManifest, staging_path: &Path) -> Result<CleanupSummary, BackupError> {
-        let invalid_file = |reason: String| BackupError::InvalidFile { path: self.file.to_owned(), reason };
+    async fn copy_and_prepare(
+        &self,
+        manifest: &BackupManifest,
+        staging_path: &Path,
+    ) -> Result<CleanupSummary, BackupError> {
+        let invalid_file =
+            |reason: String| BackupError::InvalidFile { path: self.file.to_owned(), reason };
         fs::copy(self.file, staging_path).map_err(io_error(staging_path))?;
         let owner_only = fs::Permissions::from_mode(0o600);
         fs::set_permissions(staging_path, owner_only).map_err(io_error(staging_path))?;
 
-        let integrity =
-            quick_check(staging_path).await.map_err(database_error(self.file.display().to_string()))?;
+        let integrity = quick_check(staging_path)
+            .await
+            .map_err(database_error(self.file.display().to_string()))?;
         if integrity != "ok" {
             return Err(invalid_file(format!("is damaged: {integrity}")));
         }
 
         let store = match Store::open(&format!("sqlite://{}", staging_path.display())).await {
             Err(StoreError::Migrate(MigrateError::VersionMissing(_))) => {
-                return Err(invalid_file(manifest::newer_version_message(&manifest.program_version)));
+                return Err(invalid_file(manifest::newer_version_message(
+                    &manifest.program_version,
+                )));
             }
             opened => opened?,
         };
@@ -165,11 +186,16 @@ impl Restorer<'_> {
         let cleanup = cleanup?;
 
         fs_util::inherit_owner(staging_path)?;
-        File::open(staging_path).and_then(|file| file.sync_all()).map_err(io_error(staging_path))?;
+        File::open(staging_path)
+            .and_then(|file| file.sync_all())
+            .map_err(io_error(staging_path))?;
         Ok(cleanup)
     }
 
-    async fn restore_postgres(&self, keys: &Keys) -> Result<(CleanupSummary, Vec<PathBuf>), BackupError> {
+    async fn restore_postgres(
+        &self,
+        keys: &Keys,
+    ) -> Result<(CleanupSummary, Vec<PathBuf>), BackupError> {
         let url = self.settings.database.url.expose();
         let stored_keys = fingerprints::load_from_postgres(url).await?;
         if stored_keys.is_empty() {
@@ -200,7 +226,8 @@ impl Restorer<'_> {
     fn check_conflicts(&self, database: Option<&Path>) -> Result<Vec<PathBuf>, BackupError> {
         let dir = self.settings.keys_dir();
         let conflicts = fs_util::conflicting_keys(&dir, &self.key_files);
-        let existing = database.map(Path::to_owned).or(conflicts.first().map(|key| dir.join(key.name)));
+        let existing =
+            database.map(Path::to_owned).or(conflicts.first().map(|key| dir.join(key.name)));
         match existing {
             Some(existing) if !self.replace => Err(BackupError::Rejected(format!(
                 "{} exists; add --replace to keep it aside and put the backup in its place",

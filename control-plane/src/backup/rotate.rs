@@ -4,12 +4,14 @@
 //! that starts during the rotation waits for the transaction, detects the key change and exits. It
 //! uses the new key when it next starts.
 
-use super::other_sessions::{SqliteLockProbe, with_application_name, ensure_not_in_use, ensure_no_other_sessions};
-use super::fs_util::{inherit_owner, create_parent_dirs, sqlite_file};
 use super::encrypted_columns::{Reencryptor, reencrypt_all};
+use super::fs_util::{create_parent_dirs, inherit_owner, sqlite_file};
+use super::other_sessions::{
+    SqliteLockProbe, ensure_no_other_sessions, ensure_not_in_use, with_application_name,
+};
 use super::{BackupError, ReencryptReport};
 use crate::startup::known_keys;
-use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, StagedWrappingKey};
+use hyperverge_control_base::keys::{self, KeyKind, OnMissingKey, StagedWrappingKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::{Dialect, Store, Tx, key_fingerprints, params, sealing};
 use std::path::PathBuf;
@@ -31,17 +33,20 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<RotationOutcome,
 
     ensure_not_in_use(settings).await?;
     let file = sqlite_file(settings.database.url.expose());
-    let lock_probe = file.filter(|file| file.exists()).map(|file| SqliteLockProbe::open(&file)).transpose()?;
+    let lock_probe =
+        file.filter(|file| file.exists()).map(|file| SqliteLockProbe::open(&file)).transpose()?;
     let store = Store::open(&with_application_name(settings.database.url.expose())).await?;
 
     let keys = keys::load(settings, false, OnMissingKey::Fail).map_err(|error| to_error(&error))?;
     let keys = if settings.keys.wrapping.is_empty() {
-known_keys::finish_pending_rotation(&store, settings, keys).await.map_err(|e| to_error(&e))?
-} else {
-// The previous rotation's key may exist only in the pending key file, which this rotation
-// would overwrite.
-keys
-};
+        known_keys::finish_pending_rotation(&store, settings, keys)
+            .await
+            .map_err(|e| to_error(&e))?
+    } else {
+        // The previous rotation's key may exist only in the pending key file, which this rotation
+        // would overwrite.
+        keys
+    };
     known_keys::register_or_verify(&store, &keys).await.map_err(|error| to_error(&error))?;
     sealing::migrate_plaintext_secrets(&store, &keys).await?;
 
@@ -51,7 +56,8 @@ keys
 
     let mut tx = store.begin().await?;
     lock_out_control_planes(&mut tx, lock_probe.as_ref()).await?;
-    let secrets = reencrypt_all(&mut tx, &Reencryptor { old: &keys, new: &next_key.apply_to(&keys) }).await?;
+    let secrets =
+        reencrypt_all(&mut tx, &Reencryptor { old: &keys, new: &next_key.apply_to(&keys) }).await?;
     let mut outcome = RotationOutcome { secrets, pending_key_file: None };
     let now = tx.now().await?;
     key_fingerprints::replace(&mut tx, KeyKind::Wrapping, &next_key.fingerprint(), now).await?;
@@ -65,7 +71,10 @@ keys
 }
 
 /// Prevents control planes from starting during `tx`, and fails if one is already running.
-async fn lock_out_control_planes(tx: &mut Tx, lock_probe: Option<&SqliteLockProbe>) -> Result<(), BackupError> {
+async fn lock_out_control_planes(
+    tx: &mut Tx,
+    lock_probe: Option<&SqliteLockProbe>,
+) -> Result<(), BackupError> {
     if let Some(lock_probe) = lock_probe {
         return lock_probe.ensure_not_in_use();
     }

@@ -36,7 +36,8 @@ pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<
         "this installation has results; a past can only be generated in a new one"
     );
 
-    let organisation_id = organisations::primary_id(&mut tx).await?.context("nobody has registered")?;
+    let organisation_id =
+        organisations::primary_id(&mut tx).await?.context("nobody has registered")?;
     let end = tx.now().await?;
     let planned_monitors = PlannedMonitor::load_all(&mut tx, organisation_id, &plan, end).await?;
     let create = |path| File::create_new(path).with_context(|| Path::display(path).to_string());
@@ -64,7 +65,10 @@ pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<
 fn read_plan(path: &Path) -> Result<HistoryPlan> {
     let mut text = Vec::new();
     File::open(path)?.take(MAX_HISTORY_PLAN_BYTES + 1).read_to_end(&mut text)?;
-    ensure!(text.len() as u64 <= MAX_HISTORY_PLAN_BYTES, "must have at most {MAX_HISTORY_PLAN_BYTES} bytes");
+    ensure!(
+        text.len() as u64 <= MAX_HISTORY_PLAN_BYTES,
+        "must have at most {MAX_HISTORY_PLAN_BYTES} bytes"
+    );
     let plan: HistoryPlan = serde_json::from_slice(&text)?;
     plan.validate()?;
     Ok(plan)

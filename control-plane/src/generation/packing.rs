@@ -46,13 +46,18 @@ pub(super) fn pack(monitor: PlannedMonitor, log_checks: bool) -> PackedMonitor {
     for (_, generator) in &monitor.series {
         let interval_ms =
             generator.periods.last().map_or(TimeDelta::ZERO, |period| period.slots.interval_ms);
-        let rule = DetectorConfig { sample_spacing: BASELINE_UPDATE_INTERVAL, ..DetectorConfig::new(Kind::Http, interval_ms) };
+        let rule = DetectorConfig {
+            sample_spacing: BASELINE_UPDATE_INTERVAL,
+            ..DetectorConfig::new(Kind::Http, interval_ms)
+        };
         let mut baseline = Baseline::default();
         let mut slowdowns = Vec::new();
         let mut generate = |from: Timestamp, until: Timestamp| {
             let checks = generator.generate_checks(plan, &(from..until), &mut rng);
             count += checks.len();
-            slowdowns.extend(checks.iter().filter_map(|check| baseline.observe(&check.row, Some(&rule))));
+            slowdowns.extend(
+                checks.iter().filter_map(|check| baseline.observe(&check.row, Some(&rule))),
+            );
             for StoredCheck { row, .. } in checks.iter().filter(|_| log_checks) {
                 let name = &plan.name;
                 let region = &generator.region;

@@ -2,7 +2,9 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_control_core::assignment::{Slots, voting_region_names};
-use hyperverge_control_core::generated::{LABEL, MonitorPlan, HistoryPlan, Period, SeriesGenerator};
+use hyperverge_control_core::generated::{
+    HistoryPlan, LABEL, MonitorPlan, Period, SeriesGenerator,
+};
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -103,7 +105,12 @@ impl PlannedMonitor {
             let agent = agents.get(region).with_context(|| format!("{region} has no agent"))?;
             let periods = revisions.iter().map(|(revision, end)| Period {
                 revision: revision.number,
-                slots: Slots::staggered(self.monitor_id, interval(&revision.spec), rank, region_count),
+                slots: Slots::staggered(
+                    self.monitor_id,
+                    interval(&revision.spec),
+                    rank,
+                    region_count,
+                ),
                 range: revision.created_at..*end,
             });
             let generator = SeriesGenerator {
@@ -126,7 +133,8 @@ impl PlannedMonitor {
         ensure!(spec.kind == Kind::Http && spec.enabled, "it must be an enabled `http` monitor");
 
         let configured = spec.regions.iter().map(String::as_str);
-        let regions = Vec::from_iter(voting_region_names(configured, agents.keys().map(String::as_str)));
+        let regions =
+            Vec::from_iter(voting_region_names(configured, agents.keys().map(String::as_str)));
         let regions_match = regions.iter().eq(self.plan.regions.keys());
         ensure!(regions_match, "`regions` must list exactly its regions: {}", regions.join(", "));
         Ok(())

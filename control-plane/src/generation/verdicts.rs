@@ -34,7 +34,8 @@ pub(super) async fn write(tx: &mut Tx, monitor: &PlannedMonitor) -> Result<()> {
     // Clear the verdict at the end of the generated range, so that only real results can mark the
     // monitor as up.
     changes.push((range.end, None));
-    let span = history::MonitorSpan { organisation_id, monitor_id, from: range.start, until: range.end };
+    let span =
+        history::MonitorSpan { organisation_id, monitor_id, from: range.start, until: range.end };
     Ok(uptime::replace(tx, organisation_id, &[(span, &changes)]).await?)
 }
 
@@ -46,14 +47,17 @@ async fn compute_verdicts(
     outage_range: Range<Timestamp>,
 ) -> Result<(MonitorSpec, VerdictHistory)> {
     let PlannedMonitor { organisation_id, monitor_id, range: ref full_range, .. } = *monitor;
-    let revision = monitor.revisions.iter().rfind(|revision| revision.created_at <= outage_range.start);
+    let revision =
+        monitor.revisions.iter().rfind(|revision| revision.created_at <= outage_range.start);
     let spec = revision.context("its outage is before its creation")?.spec.clone();
 
     let margin = history::lookback_period(&spec);
-    let range = outage_range.start - TimeDelta::from_millis(1)..(outage_range.end + margin).min(full_range.end);
+    let range = outage_range.start - TimeDelta::from_millis(1)
+        ..(outage_range.end + margin).min(full_range.end);
     let read_range = (range.start - margin).max(full_range.start)..range.end;
     let mut window = Window { range, read_range, complete_through: full_range.end };
-    let mut loaded = record::load_inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
+    let mut loaded =
+        record::load_inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
     let mut inputs = loaded.pop().unwrap_or_default();
     inputs.revisions.clone_from(&monitor.revisions);
     Ok((spec, compute_history(inputs, &[(full_range.start, Some(Verdict::Up))], &window)))
@@ -77,8 +81,8 @@ async fn add_incident(
 
     let span = outage.started_at..ended_at;
     let detected = MissedOutage { spec, span, worst_evaluation: &outage.worst, delay: None, end };
-    let (input, mut opened, resolved) =
-        backfill_incident(&detected, TimeDelta::ZERO, opened_at).context("its outage opens no incident")?;
+    let (input, mut opened, resolved) = backfill_incident(&detected, TimeDelta::ZERO, opened_at)
+        .context("its outage opens no incident")?;
     opened.reasons = vec![outage.worst.describe_votes()];
 
     let mut incident = None;

@@ -12,7 +12,8 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
     let monitor = &packed.monitor;
     let PlannedMonitor { organisation_id, monitor_id, ref range, .. } = *monitor;
     let mut tx = store.begin().await?;
-    let existing_series = series::list_for_monitor(&mut tx, organisation_id, monitor_id, None).await?;
+    let existing_series =
+        series::list_for_monitor(&mut tx, organisation_id, monitor_id, None).await?;
     ensure!(existing_series.is_empty(), "it got real results meanwhile; stop the agents first");
 
     let ids = (organisation_id, monitor_id);

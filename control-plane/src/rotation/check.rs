@@ -9,9 +9,14 @@ use hyperverge_control_base::telemetry;
 
 /// Fails if the keys would be rejected at startup. Returns a warning if the database is
 /// unreachable.
-pub async fn check_keys(settings: &Settings, signs_assignments: bool) -> anyhow::Result<Option<String>> {
-    let load = tokio::time::timeout(KEY_CHECK_TIMEOUT, fingerprints::load(settings.database.url.expose()));
-    let skip_with_warning = |reason| Ok(Some(format!("the keys are not compared with the database: {reason}")));
+pub async fn check_keys(
+    settings: &Settings,
+    signs_assignments: bool,
+) -> anyhow::Result<Option<String>> {
+    let load =
+        tokio::time::timeout(KEY_CHECK_TIMEOUT, fingerprints::load(settings.database.url.expose()));
+    let skip_with_warning =
+        |reason| Ok(Some(format!("the keys are not compared with the database: {reason}")));
     let needed = match load.await {
         Ok(Ok(needed)) => needed,
         Ok(Err(error)) => return skip_with_warning(telemetry::error_chain(&error)),
@@ -20,10 +25,12 @@ pub async fn check_keys(settings: &Settings, signs_assignments: bool) -> anyhow:
 
     // Include any pending wrapping key, because startup completes an interrupted
     // `rotate-wrapping-key`.
-    let mut available =
-        Vec::from_iter(StagedWrappingKey::find(settings).ok().flatten().map(|key| key.fingerprint()));
+    let mut available = Vec::from_iter(
+        StagedWrappingKey::find(settings).ok().flatten().map(|key| key.fingerprint()),
+    );
     for kind in KeyKind::ALL {
-        available.extend(keys::load_fingerprints(settings, kind, signs_assignments).unwrap_or_default());
+        available
+            .extend(keys::load_fingerprints(settings, kind, signs_assignments).unwrap_or_default());
     }
 
     let missing = needed.iter().filter(|key| !available.contains(&key.fingerprint));

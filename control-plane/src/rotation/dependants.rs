@@ -19,14 +19,20 @@ impl OldKeyDependants {
     pub(super) async fn load(tx: &mut Tx, kinds: &[KeyKind]) -> Result<Self, StoreError> {
         let known_keys = key_fingerprints::list(tx).await?;
         let now = tx.now().await?;
-        let lacks_current_key = |trusted: &Fingerprints| trusted.missing_kinds(&known_keys).any(|kind| kinds.contains(&kind));
+        let lacks_current_key = |trusted: &Fingerprints| {
+            trusted.missing_kinds(&known_keys).any(|kind| kinds.contains(&kind))
+        };
         let mut agents = agents::list_all_enrolled(tx).await?;
         agents.retain(|agent| lacks_current_key(&agent.trusted_keys));
 
         let mut tokens = Vec::new();
         for organisation in organisations::list_ids(tx).await? {
             let valid_tokens = tokens::list_usable(tx, organisation, now).await?.into_iter();
-            tokens.extend(valid_tokens.filter(|token| lacks_current_key(&token.trusted_keys)).map(|token| (organisation, token)));
+            tokens.extend(
+                valid_tokens
+                    .filter(|token| lacks_current_key(&token.trusted_keys))
+                    .map(|token| (organisation, token)),
+            );
         }
         Ok(Self { agents, tokens })
     }

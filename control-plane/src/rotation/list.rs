@@ -23,7 +23,8 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
 
         for next in keys_in_state(&known_keys, kind, KeyState::Next) {
             notes.push(format!("\nThe next {kind} key is used once every control plane has it."));
-            let without_key = holders.iter().filter(|holder| !holder.held.contains(&next.fingerprint));
+            let without_key =
+                holders.iter().filter(|holder| !holder.held.contains(&next.fingerprint));
             notes.extend(without_key.map(|holder| format!("  {} lacks it", holder.process)));
         }
 

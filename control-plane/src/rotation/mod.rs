@@ -18,7 +18,7 @@ mod rotate;
 
 pub use check::check_keys;
 
-use crate::limits::{KEY_PROPAGATION_TIMEOUT, KEY_POLL_INTERVAL};
+use crate::limits::{KEY_POLL_INTERVAL, KEY_PROPAGATION_TIMEOUT};
 use anyhow::{Context, ensure};
 use clap::Subcommand;
 use hyperverge_control_base::clock;
@@ -92,7 +92,11 @@ impl KeysCommand {
     }
 }
 
-fn keys_in_state(known_keys: &[KnownKey], kind: KeyKind, state: KeyState) -> impl Iterator<Item = &KnownKey> {
+fn keys_in_state(
+    known_keys: &[KnownKey],
+    kind: KeyKind,
+    state: KeyState,
+) -> impl Iterator<Item = &KnownKey> {
     known_keys.iter().filter(move |key| (key.kind, key.state) == (kind, state))
 }
 

@@ -4,12 +4,12 @@
 //! before the commit and reused by the next run.
 
 use super::dependants::OldKeyDependants;
-use crate::backup::fs_util::write_keys;
 use crate::backup::encrypted_columns::{Reencryptor, reencrypt_all};
+use crate::backup::fs_util::write_keys;
 use crate::backup::{SecretKind, UnreadableSecret};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{
-    self, KeyFile, KeyFileError, KeyKind, KeyState, Keys, KnownKey, StagedWrappingKey, Seed,
+    self, KeyFile, KeyFileError, KeyKind, KeyState, Keys, KnownKey, Seed, StagedWrappingKey,
 };
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{SubscriberId, UserId};
@@ -38,7 +38,8 @@ pub(super) async fn reset(
             let base_keys = Keys::generate(&mut clock::rng());
             let old = base_keys.with_keys(kind, seed, &local_seeds);
             let new = base_keys.with_keys(kind, seed, &[]);
-            unreadable_secrets = reencrypt_all(&mut tx, &Reencryptor { old: &old, new: &new }).await?.unreadable;
+            unreadable_secrets =
+                reencrypt_all(&mut tx, &Reencryptor { old: &old, new: &new }).await?.unreadable;
             remove_unrecoverable_secrets(&mut tx, &unreadable_secrets).await?;
         }
         key_fingerprints::replace(&mut tx, kind, &kind.fingerprint(&seed), now).await?;
@@ -99,8 +100,14 @@ fn ensure_no_pending_rotation(settings: &Settings, known_keys: &[KnownKey]) -> a
 }
 
 /// Chooses the single key that replaces all keys of `kind`, or returns `None` if no key is lost.
-fn choose_replacement(kind: KeyKind, local_seeds: &[Seed], known_keys: &[KnownKey]) -> Option<Seed> {
-    let find_seed = |key: &KnownKey| local_seeds.iter().find(|candidate| kind.fingerprint(candidate) == key.fingerprint);
+fn choose_replacement(
+    kind: KeyKind,
+    local_seeds: &[Seed],
+    known_keys: &[KnownKey],
+) -> Option<Seed> {
+    let find_seed = |key: &KnownKey| {
+        local_seeds.iter().find(|candidate| kind.fingerprint(candidate) == key.fingerprint)
+    };
     let needed = || known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next);
     needed().any(|key| find_seed(key).is_none()).then(|| {
         let survivor = needed().filter_map(find_seed).next_back();
@@ -109,7 +116,10 @@ fn choose_replacement(kind: KeyKind, local_seeds: &[Seed], known_keys: &[KnownKe
 }
 
 /// Removes unreadable secrets that can't be re-entered or that would prevent users from signing in.
-async fn remove_unrecoverable_secrets(tx: &mut Tx, secrets: &[UnreadableSecret]) -> Result<(), StoreError> {
+async fn remove_unrecoverable_secrets(
+    tx: &mut Tx,
+    secrets: &[UnreadableSecret],
+) -> Result<(), StoreError> {
     const CLEAR_REFRESH_TOKEN_SQL: &str =
         "UPDATE identities SET sealed_refresh = NULL WHERE organisation_id = $1 AND user_id = $2";
     for &UnreadableSecret { kind, organisation, id, .. } in secrets {
@@ -120,7 +130,9 @@ async fn remove_unrecoverable_secrets(tx: &mut Tx, secrets: &[UnreadableSecret])
             SecretKind::Subscriber => drop(
                 status_subscribers::remove(tx, organisation, SubscriberId::from_uuid(id)).await?,
             ),
-            SecretKind::RefreshToken => drop(tx.execute(CLEAR_REFRESH_TOKEN_SQL, params![organisation, id]).await?),
+            SecretKind::RefreshToken => {
+                drop(tx.execute(CLEAR_REFRESH_TOKEN_SQL, params![organisation, id]).await?)
+            }
             _ => {}
         }
     }

@@ -2,10 +2,10 @@
 
 use super::dependants::OldKeyDependants;
 use super::{describe_key_files, keys_in_state, short_fingerprint, wait_for_processes};
-use crate::backup::fs_util::write_keys;
 use crate::backup::encrypted_columns::{Reencryptor, reencrypt_all};
+use crate::backup::fs_util::write_keys;
 use anyhow::{Context, bail, ensure};
-use hyperverge_control_base::keys::{self, OnMissingKey, KeyFile, KeyKind, KeyState, KnownKey};
+use hyperverge_control_base::keys::{self, KeyFile, KeyKind, KeyState, KnownKey, OnMissingKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::{Store, Tx};
@@ -35,7 +35,8 @@ pub(super) async fn retire(
         )]);
     }
 
-    let current = keys_in_state(&known_keys, kind, KeyState::Current).next().context("no current key")?;
+    let current =
+        keys_in_state(&known_keys, kind, KeyState::Current).next().context("no current key")?;
     let mut local_seeds = keys::read_seeds(settings, kind)?.into_iter();
     let seed = local_seeds.find(|seed| kind.fingerprint(seed) == current.fingerprint);
     let name = short_fingerprint(&current.fingerprint);
@@ -83,7 +84,8 @@ async fn reencrypt_secrets(
     known_keys: &[KnownKey],
 ) -> anyhow::Result<Vec<String>> {
     let old = keys::load(settings, false, OnMissingKey::Fail)?;
-    old.reconcile(None, known_keys).map_err(|missing| KeyMismatch::for_missing_key(missing, &old))?;
+    old.reconcile(None, known_keys)
+        .map_err(|missing| KeyMismatch::for_missing_key(missing, &old))?;
     let new = old.with_keys(KeyKind::Wrapping, old.wrapping_key(), &[]);
     Ok(reencrypt_all(tx, &Reencryptor { old: &old, new: &new }).await?.to_lines())
 }

@@ -23,7 +23,8 @@ pub(super) async fn rotate(
     let mut seeds: Vec<Seed> = Vec::new();
     for key in known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next) {
         let seed = local_seeds.iter().find(|seed| kind.fingerprint(seed) == key.fingerprint);
-        let missing = || format!("this host lacks the {kind} key {}", short_fingerprint(&key.fingerprint));
+        let missing =
+            || format!("this host lacks the {kind} key {}", short_fingerprint(&key.fingerprint));
         seeds.push(*seed.with_context(missing)?);
     }
     ensure!(

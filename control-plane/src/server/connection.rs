@@ -4,9 +4,11 @@
 //! client that doesn't read its response. The connection's [`ConnectionSlot`] enforces timeouts for
 //! all stages (see `connection_limit.rs`).
 
-use super::connection_limit::{IdleTimeouts, ConnectionSlot};
+use super::connection_limit::{ConnectionSlot, IdleTimeouts};
 use super::drain::DrainOnDrop;
-use crate::limits::{HTTP_BUFFER_BYTES, HTTP_SHUTDOWN_IDLE_TIMEOUT, HTTP_IDLE_TIMEOUT, HTTP_KEEP_ALIVE_TIMEOUT};
+use crate::limits::{
+    HTTP_BUFFER_BYTES, HTTP_IDLE_TIMEOUT, HTTP_KEEP_ALIVE_TIMEOUT, HTTP_SHUTDOWN_IDLE_TIMEOUT,
+};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
@@ -51,13 +53,16 @@ pub(super) async fn serve<S>(
                 router.oneshot(request.map(|body| Body::new(DrainOnDrop::from(body)))).await?;
             request_slot.start_response();
             drop(request_guard);
-            Ok::<_, std::convert::Infallible>(response.map(|body| TrackedBody { body, slot: request_slot }))
+            Ok::<_, std::convert::Infallible>(
+                response.map(|body| TrackedBody { body, slot: request_slot }),
+            )
         }
     });
 
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder.http1().max_buf_size(HTTP_BUFFER_BYTES);
-    let stream = TokioIo::new(TrackedStream { stream, slot: Arc::downgrade(&slot), write_blocked: false });
+    let stream =
+        TokioIo::new(TrackedStream { stream, slot: Arc::downgrade(&slot), write_blocked: false });
     let connection =
         builder.serve_connection_with_upgrades(stream, TowerToHyperService::new(service));
     let mut connection = pin!(connection);
@@ -284,7 +289,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn slow_handler_does_not_trigger_idle_timeout() {
-        let (elapsed, response) = send_and_wait_for_close(b"GET /slow HTTP/1.1\r\nhost: a\r\n\r\n").await;
+        let (elapsed, response) =
+            send_and_wait_for_close(b"GET /slow HTTP/1.1\r\nhost: a\r\n\r\n").await;
         assert!(elapsed >= SLOW_HANDLER_DELAY, "{elapsed:?}");
         assert!(response.ends_with(b"done"), "{}", String::from_utf8_lossy(&response));
     }

@@ -149,7 +149,9 @@ impl ConnectionSlot {
     /// Records that all written data has been flushed to the client.
     pub(super) fn on_flush(&self) {
         self.activity.send_if_modified(|activity| {
-            let is_complete = activity.unflushed && activity.active_responses == 0 && activity.active_requests == 0;
+            let is_complete = activity.unflushed
+                && activity.active_responses == 0
+                && activity.active_requests == 0;
             activity.between_requests |= is_complete;
             activity.unflushed &= !is_complete;
             is_complete

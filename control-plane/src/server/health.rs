@@ -45,7 +45,13 @@ impl Readiness {
         let stopping = AtomicBool::new(false);
         let last_probe = Mutex::new(None);
         let stuck_detector = StuckDetector::default();
-        Self { roles: roles.names(), stopping, last_probe, bulk_writes: Arc::default(), stuck_detector }
+        Self {
+            roles: roles.names(),
+            stopping,
+            last_probe,
+            bulk_writes: Arc::default(),
+            stuck_detector,
+        }
     }
 
     /// Makes `/ready` fail from now on, so that load balancers route traffic elsewhere.
@@ -76,7 +82,10 @@ impl Readiness {
             None => last_probe.is_none_or(|(_, writable)| writable),
             Some(Ok(Ok(()))) => true,
             Some(Ok(Err(error))) => {
-                warn!(error = telemetry::error_chain(&error), "the database does not accept writes");
+                warn!(
+                    error = telemetry::error_chain(&error),
+                    "the database does not accept writes"
+                );
                 false
             }
             Some(Err(())) => {
@@ -106,10 +115,10 @@ pub(super) struct HealthState {
 
 pub(super) async fn live(State(health): State<HealthState>) -> Response {
     let (code, status) = if health.readiness.stuck_detector.is_stuck() {
-(StatusCode::SERVICE_UNAVAILABLE, "needs a restart")
-} else {
-(StatusCode::OK, "ok")
-};
+        (StatusCode::SERVICE_UNAVAILABLE, "needs a restart")
+    } else {
+        (StatusCode::OK, "ok")
+    };
     (code, Json(json!({ "status": status, "version": env!("CARGO_PKG_VERSION") }))).into_response()
 }
 

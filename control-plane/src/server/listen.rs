@@ -4,8 +4,8 @@
 //! needs (see `connection_limit.rs`).
 
 use super::connection;
-use super::connection_limit::{ConnectionSlot, ConnectionLimiter};
-use crate::limits::{MAX_HTTP_CONNECTIONS, HTTP_IDLE_TIMEOUT};
+use super::connection_limit::{ConnectionLimiter, ConnectionSlot};
+use crate::limits::{HTTP_IDLE_TIMEOUT, MAX_HTTP_CONNECTIONS};
 use axum::Router;
 use hyperverge_logging::{debug, warn};
 use rustix::process::{Resource, getrlimit};

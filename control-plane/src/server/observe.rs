@@ -14,7 +14,11 @@ pub(super) fn with_request_metrics(router: Router, shared: &Arc<Shared>) -> Rout
     router.layer(middleware::from_fn_with_state(shared.clone(), record_request))
 }
 
-async fn record_request(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
+async fn record_request(
+    State(shared): State<Arc<Shared>>,
+    request: Request,
+    next: Next,
+) -> Response {
     let start = clock::monotonic();
     let response = next.run(request).await;
     let metrics = &shared.metrics;

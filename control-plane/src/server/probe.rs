@@ -52,7 +52,11 @@ async fn fetch_ready_status(address: SocketAddr, tls: bool) -> Result<StatusCode
     }
     let name = ServerName::IpAddress(address.ip().into());
     let stream = connector()?.connect(name, stream).await;
-    send_ready_request(address, TokioIo::new(stream.map_err(|error| ProbeError::Tls(address, error))?)).await
+    send_ready_request(
+        address,
+        TokioIo::new(stream.map_err(|error| ProbeError::Tls(address, error))?),
+    )
+    .await
 }
 
 async fn send_ready_request<S>(address: SocketAddr, stream: S) -> Result<StatusCode, ProbeError>

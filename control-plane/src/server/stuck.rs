@@ -4,7 +4,7 @@
 //! add downtime. `/live` therefore fails only if all writes have failed for several minutes while
 //! the same write succeeds over a new connection.
 
-use crate::limits::{STUCK_THRESHOLD, STUCK_CHECK_INTERVAL};
+use crate::limits::{STUCK_CHECK_INTERVAL, STUCK_THRESHOLD};
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_store::{Store, StoreError, leases};
 use hyperverge_logging::error;
@@ -36,7 +36,12 @@ impl StuckDetector {
 
     /// Attempts one write and updates `failing_since`. The process can only be marked as stuck
     /// after writes have failed for `threshold`.
-    pub async fn check(&self, store: &Store, failing_since: &mut Option<Instant>, threshold: Duration) {
+    pub async fn check(
+        &self,
+        store: &Store,
+        failing_since: &mut Option<Instant>,
+        threshold: Duration,
+    ) {
         let error = match leases::check_writable(store).await {
             Ok(()) => {
                 *failing_since = None;

@@ -105,7 +105,12 @@ fn hash_files(cert_path: &str, key_path: &str) -> [u8; 32] {
     hasher.finalize().into()
 }
 
-fn map_pem_error(key: &'static str, path: &str, expected: &'static str, error: pem::Error) -> TlsError {
+fn map_pem_error(
+    key: &'static str,
+    path: &str,
+    expected: &'static str,
+    error: pem::Error,
+) -> TlsError {
     let path = path.to_owned();
     match error {
         NoItemsFound => TlsError::Empty { key, path, expected },
@@ -123,7 +128,9 @@ fn build_acceptor(cert_path: &str, key_path: &str) -> Result<TlsAcceptor, TlsErr
     let (chain, key) = match (chain, key) {
         (Ok(chain), Ok(key)) => (chain, key),
         (Err(error), Ok(_)) | (Ok(_), Err(error)) => return Err(error),
-        (Err(first), Err(second)) => return Err(TlsError::BothInvalid(first.into(), second.into())),
+        (Err(first), Err(second)) => {
+            return Err(TlsError::BothInvalid(first.into(), second.into()));
+        }
     };
 
     let provider = Arc::new(rustls::crypto::ring::default_provider());

@@ -9,7 +9,8 @@ use hyperverge_control_base::settings::Settings;
 /// the public assignment key is needed.
 pub(super) fn validate(settings: &Settings, signs_assignments: bool) -> Vec<StartupError> {
     let kinds = KeyKind::ALL.into_iter();
-    let errors = kinds.filter_map(|kind| keys::load_fingerprints(settings, kind, signs_assignments).err());
+    let errors =
+        kinds.filter_map(|kind| keys::load_fingerprints(settings, kind, signs_assignments).err());
     errors
         .filter(|error| !matches!(error, KeyFileError::Missing(_)))
         .map(StartupError::from)

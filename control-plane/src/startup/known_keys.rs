@@ -21,10 +21,12 @@ pub async fn register_or_verify(store: &Store, keys: &Keys) -> Result<(), KeyMis
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     for kind in KeyKind::ALL {
-        key_fingerprints::insert_if_absent(&mut tx, kind, &keys.current_fingerprint(kind), now).await?;
+        key_fingerprints::insert_if_absent(&mut tx, kind, &keys.current_fingerprint(kind), now)
+            .await?;
     }
     let registered = key_fingerprints::list(&mut tx).await?;
-    keys.reconcile(None, &registered).map_err(|missing| KeyMismatch::for_missing_key(missing, keys))?;
+    keys.reconcile(None, &registered)
+        .map_err(|missing| KeyMismatch::for_missing_key(missing, keys))?;
     tx.commit().await?;
     Ok(())
 }
@@ -46,17 +48,22 @@ pub async fn finish_pending_rotation(
 ) -> Result<Keys, RotationError> {
     let mut tx = store.read().await?;
     let mut registered = key_fingerprints::list(&mut tx).await?.into_iter();
-    let current_key = registered.find(|key| (key.kind, key.state) == (KeyKind::Wrapping, KeyState::Current));
+    let current_key =
+        registered.find(|key| (key.kind, key.state) == (KeyKind::Wrapping, KeyState::Current));
     let current_fingerprint = current_key.map(|key| key.fingerprint);
     drop(tx);
 
     // Avoid touching the key directory unless necessary, as it may be unreadable when all keys come
     // from the environment.
-    if current_fingerprint.as_ref().is_none_or(|fingerprint| keys.all_fingerprints().contains(fingerprint)) {
+    if current_fingerprint
+        .as_ref()
+        .is_none_or(|fingerprint| keys.all_fingerprints().contains(fingerprint))
+    {
         return Ok(keys);
     }
 
-    let next = StagedWrappingKey::find(settings)?.filter(|next| current_fingerprint == Some(next.fingerprint()));
+    let next = StagedWrappingKey::find(settings)?
+        .filter(|next| current_fingerprint == Some(next.fingerprint()));
     let Some(next) = next else { return Ok(keys) };
     if next.install(settings)? {
         info!("the rotation of the wrapping key is finished");

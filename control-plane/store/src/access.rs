@@ -66,8 +66,14 @@ pub async fn end_sessions(
     keep_session: Option<SessionId>,
 ) -> Result<(), StoreError> {
     let now = tx.now().await?;
-    login_sessions::revoke_other_sessions(tx, user.organisation, user.id, keep_session.unwrap_or_default(), now)
-        .await?;
+    login_sessions::revoke_other_sessions(
+        tx,
+        user.organisation,
+        user.id,
+        keep_session.unwrap_or_default(),
+        now,
+    )
+    .await?;
     links::delete(tx, user.organisation, PASSWORD_RESET, &user.email).await.map(drop)
 }
 
@@ -105,7 +111,11 @@ pub async fn remove(tx: &mut Tx, user: &User) -> Result<(), StoreError> {
 
 /// Revokes the credentials issued by `user` that `role` isn't allowed to issue. `None` revokes all
 /// of them.
-async fn revoke_issued_above_role(tx: &mut Tx, user: &User, role: Option<Role>) -> Result<(), StoreError> {
+async fn revoke_issued_above_role(
+    tx: &mut Tx,
+    user: &User,
+    role: Option<Role>,
+) -> Result<(), StoreError> {
     let IssuedCredentials { invitations, enrollment_tokens } = issued_credentials(tx, user).await?;
     for link in invitations.iter().filter(|link| role < Some(link.role.max(Role::Admin))) {
         links::delete(tx, user.organisation, INVITATION, &link.email).await?;

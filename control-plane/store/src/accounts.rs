@@ -57,7 +57,11 @@ pub async fn get(
     (organisation, user): (OrganisationId, UserId),
 ) -> Result<Option<Account>, StoreError> {
     const SQL: &str = select!("u.organisation_id = $1 AND u.id = $2");
-    tx.fetch_optional(SQL, params![organisation, user]).await?.as_ref().map(account_from_row).transpose()
+    tx.fetch_optional(SQL, params![organisation, user])
+        .await?
+        .as_ref()
+        .map(account_from_row)
+        .transpose()
 }
 
 /// Finds the account with this email address in any organisation.

@@ -119,7 +119,11 @@ pub async fn get(
     id: ApiTokenId,
 ) -> Result<Option<ApiToken>, StoreError> {
     const SQL: &str = select!("t.organisation_id = $1 AND t.id = $2");
-    tx.fetch_optional(SQL, params![organisation, id]).await?.as_ref().map(token_from_row).transpose()
+    tx.fetch_optional(SQL, params![organisation, id])
+        .await?
+        .as_ref()
+        .map(token_from_row)
+        .transpose()
 }
 
 /// Returns the IDs of a user's tokens, including revoked tokens.

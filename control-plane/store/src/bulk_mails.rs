@@ -13,15 +13,18 @@ const DAY: TimeDelta = TimeDelta::from_days(1);
 pub type EmailBudget = Option<(u32, u32)>;
 
 /// Returns the number of emails that may be sent now.
-pub async fn remaining_budget(tx: &mut Tx, budget: EmailBudget, now: Timestamp) -> Result<i64, StoreError> {
+pub async fn remaining_budget(
+    tx: &mut Tx,
+    budget: EmailBudget,
+    now: Timestamp,
+) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT CAST(COALESCE(SUM(mails), 0) AS BIGINT) AS in_day,
             CAST(COALESCE(SUM(CASE WHEN sent_at > $3 THEN mails END), 0) AS BIGINT) AS in_minute
         FROM bulk_mails WHERE organisation_id = $1 AND sent_at > $2";
 
     let Some((per_minute, per_day)) = budget else { return Ok(i64::MAX) };
-    let Some(row) = tx
-        .fetch_optional(SQL, params![OrganisationId::nil(), now - DAY, now - MINUTE])
-        .await?
+    let Some(row) =
+        tx.fetch_optional(SQL, params![OrganisationId::nil(), now - DAY, now - MINUTE]).await?
     else {
         return Ok(i64::from(per_minute.min(per_day)));
     };
@@ -38,7 +41,8 @@ pub async fn consume_budget(
     email_count: usize,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const DELETE_EXPIRED: &str = "DELETE FROM bulk_mails WHERE organisation_id = $1 AND sent_at <= $2";
+    const DELETE_EXPIRED: &str =
+        "DELETE FROM bulk_mails WHERE organisation_id = $1 AND sent_at <= $2";
     const UPSERT: &str = "INSERT INTO bulk_mails (organisation_id, sent_at, mails) VALUES ($1, $2, $3)
         ON CONFLICT (organisation_id, sent_at) DO UPDATE SET mails = bulk_mails.mails + excluded.mails";
 

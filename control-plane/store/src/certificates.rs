@@ -26,8 +26,9 @@ pub async fn track_expiring(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let expiry_cutoff_s = (now + TRACKING_WINDOW).as_secs();
-    let expiring =
-        results.iter().filter(|row| row.certificate_expires_s.is_some_and(|expires_s| expires_s <= expiry_cutoff_s));
+    let expiring = results.iter().filter(|row| {
+        row.certificate_expires_s.is_some_and(|expires_s| expires_s <= expiry_cutoff_s)
+    });
     let ids: BTreeSet<MonitorId> = expiring.map(|row| row.monitor_id).collect();
     if ids.is_empty() {
         return Ok(());
@@ -60,7 +61,8 @@ pub async fn load_warnings(
     let sql = crate::among!(tx, "SELECT * FROM expiring_certificates
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let parse_row = |row: &Row| {
-        let warnings = WarningState { expires_at: row.get("expires_at")?, count: row.get("warnings")? };
+        let warnings =
+            WarningState { expires_at: row.get("expires_at")?, count: row.get("warnings")? };
         Ok((row.get("monitor_id")?, warnings))
     };
     tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(parse_row).collect()

@@ -56,7 +56,10 @@ pub fn decrypt_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, S
 }
 
 /// Returns the configuration with inline secrets and the values of its named secrets.
-pub fn decrypt_resolved_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
+pub fn decrypt_resolved_config(
+    keys: &Keys,
+    channel: &Channel,
+) -> Result<ChannelConfig, StoreError> {
     decrypt(keys, channel, |pair| pair.with_values)
 }
 
@@ -68,8 +71,10 @@ fn decrypt(
     let Some(encrypted) = &channel.sealed_config else { return Ok(channel.config.clone()) };
     let context = config_encryption_context(channel.organisation_id, channel.id);
     let json = keys.decrypt(context.as_bytes(), encrypted).map_err(config_column_error)?;
-    let json = serde_json::from_slice(&json).map(select_config).or_else(|_| serde_json::from_slice(&json));
-    ChannelConfig::stored(channel.kind(), json.map_err(config_column_error)?).map_err(config_column_error)
+    let json =
+        serde_json::from_slice(&json).map(select_config).or_else(|_| serde_json::from_slice(&json));
+    ChannelConfig::stored(channel.kind(), json.map_err(config_column_error)?)
+        .map_err(config_column_error)
 }
 
 /// Returns the encryption context that binds a configuration's ciphertext to its channel.

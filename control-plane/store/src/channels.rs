@@ -102,7 +102,10 @@ pub async fn find_by_name(
 }
 
 /// Returns all of the organisation's channels, ordered by name.
-pub async fn list_all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Channel>, StoreError> {
+pub async fn list_all(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 ORDER BY name LIMIT $2";
     let rows = tx.fetch_all(SQL, params![organisation_id, crate::limits::MAX_CHANNELS]).await?;
     rows.iter().map(channel_from_row).collect()
@@ -217,7 +220,11 @@ pub async fn insert(tx: &mut Tx, channel: &Channel) -> Result<(), StoreError> {
 /// Updates a channel. Returns `false` if its stored revision is not `expected_revision`.
 ///
 /// Fails with [`StoreError::Conflict`] if the new name is already taken.
-pub async fn update(tx: &mut Tx, channel: &Channel, expected_revision: i64) -> Result<bool, StoreError> {
+pub async fn update(
+    tx: &mut Tx,
+    channel: &Channel,
+    expected_revision: i64,
+) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE channels SET name = $3, kind = $4, open_config = $5,
             sealed_config = $6, sealed_secret = $7, is_default = $8, state = $9,
             state_reason = $10, templates = $11, sealed_signer = $12, public_key = $13,
@@ -306,8 +313,9 @@ fn column_values(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
     let config = super::to_json_column("open_config", &channel.config)?;
     let state = if channel.disabled_reason.is_some() { "disabled" } else { "active" };
     let templates = &channel.templates;
-    let templates =
-        (!templates.is_empty()).then(|| super::to_json_column("templates", templates)).transpose()?;
+    let templates = (!templates.is_empty())
+        .then(|| super::to_json_column("templates", templates))
+        .transpose()?;
     let signing = channel.signing.clone();
 
     Ok(params![
@@ -357,6 +365,7 @@ fn read_config(row: &Row) -> Result<ChannelConfig, StoreError> {
 fn read_templates(row: &Row) -> Result<Templates, StoreError> {
     let text: Option<String> = row.get("templates")?;
     let parsed = text.map(|text| serde_json::from_str(&text)).transpose();
-    parsed.map(Option::unwrap_or_default)
+    parsed
+        .map(Option::unwrap_or_default)
         .map_err(|error| StoreError::Column { column: "templates", source: Box::new(error) })
 }

@@ -5,12 +5,15 @@ use super::series::{self, Series};
 use super::{StoreError, Tx, segments};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::duration;
-use hyperverge_control_core::series::{Chart, ChartPoint, DAY_US, QUARTERS_PER_DAY, DurationBucket, DaySummary, epoch_day};
+use hyperverge_control_core::series::{
+    Chart, ChartPoint, DAY_US, DaySummary, DurationBucket, QUARTERS_PER_DAY, epoch_day,
+};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::ops::Range;
 
 /// Minimum step, in microseconds, at which charts read summaries instead of individual checks.
-pub const MIN_SUMMARY_STEP: Micros = Micros::from_micros(DAY_US.as_micros() / QUARTERS_PER_DAY as i64);
+pub const MIN_SUMMARY_STEP: Micros =
+    Micros::from_micros(DAY_US.as_micros() / QUARTERS_PER_DAY as i64);
 /// Maximum number of unmigrated legacy results to read per chart.
 const MAX_LEGACY_RESULTS: usize = 50_000;
 
@@ -27,10 +30,10 @@ pub async fn load_chart(
     let mut chart = Chart::new(from, step, point_count);
     let range = from..from + step * point_count as i64;
     if step >= MIN_SUMMARY_STEP {
-add_summaries(tx, series, &mut chart, &range).await?
-} else {
-add_segments(tx, series, &mut chart, &range).await?
-}
+        add_summaries(tx, series, &mut chart, &range).await?
+    } else {
+        add_segments(tx, series, &mut chart, &range).await?
+    }
     add_uncompacted_checks(tx, series, &mut chart, &range).await?;
     add_legacy_results(tx, series, &mut chart, &range).await?;
     Ok(chart)
@@ -49,8 +52,11 @@ pub async fn load_totals(
 
     let from = range.start.max(Timestamp::UNIX_EPOCH).to_micros();
     // There are no results after `now`, so the current six-hour period can be treated as complete.
-    let until =
-        if range.end < now { range.end.to_micros() } else { align_down(now.to_micros()) + QUARTER_DAY };
+    let until = if range.end < now {
+        range.end.to_micros()
+    } else {
+        align_down(now.to_micros()) + QUARTER_DAY
+    };
     let aligned_start = align_down(from + QUARTER_DAY - Micros::MICROSECOND).min(until);
     let aligned_end = align_down(until).max(aligned_start);
 
@@ -106,12 +112,14 @@ pub async fn load_last_day_medians(
         let days = epoch_day(from_us)..=epoch_day(until_us);
         for (day, summary) in segments::load_summaries(tx, series.id, days).await? {
             for (index, quarter) in summary.quarters.iter().enumerate() {
-                combined_chart.add_half_hour_medians(DaySummary::quarter_start(day, index), quarter);
+                combined_chart
+                    .add_half_hour_medians(DaySummary::quarter_start(day, index), quarter);
                 region_chart.add_half_hour_medians(DaySummary::quarter_start(day, index), quarter);
             }
         }
         for row in
-            &results::load_timings(tx, series.id, &(from_us..=until_us - Micros::MICROSECOND)).await?
+            &results::load_timings(tx, series.id, &(from_us..=until_us - Micros::MICROSECOND))
+                .await?
         {
             add_result(&mut combined_chart, row);
             add_result(&mut region_chart, row);
@@ -149,9 +157,12 @@ async fn add_segments(
     if range.is_empty() {
         return Ok(());
     }
-    for day in
-        segments::load_range(tx, series.id, epoch_day(range.start)..=epoch_day(range.end - Micros::MICROSECOND))
-            .await?
+    for day in segments::load_range(
+        tx,
+        series.id,
+        epoch_day(range.start)..=epoch_day(range.end - Micros::MICROSECOND),
+    )
+    .await?
     {
         let in_range = day.checks().iter().filter(|check| range.contains(&check.due));
         for check in in_range.filter(|check| check.confirmation_index == 0) {
@@ -169,7 +180,8 @@ async fn add_uncompacted_checks(
     range: &Range<TimestampMicros>,
 ) -> Result<(), StoreError> {
     let rows =
-        results::load_timings(tx, series.id, &(range.start..=range.end - Micros::MICROSECOND)).await?;
+        results::load_timings(tx, series.id, &(range.start..=range.end - Micros::MICROSECOND))
+            .await?;
     rows.iter().for_each(|row| add_result(chart, row));
     Ok(())
 }
@@ -181,8 +193,12 @@ async fn add_legacy_results(
     range: &Range<TimestampMicros>,
 ) -> Result<(), StoreError> {
     let range = range.start..=range.end - Micros::MICROSECOND;
-    let checks = legacy::load_range(tx, series, &range, Direction::NewestFirst, MAX_LEGACY_RESULTS).await?;
-    checks.iter().filter(|check| check.row.confirmation_index == 0).for_each(|check| add_result(chart, &check.row));
+    let checks =
+        legacy::load_range(tx, series, &range, Direction::NewestFirst, MAX_LEGACY_RESULTS).await?;
+    checks
+        .iter()
+        .filter(|check| check.row.confirmation_index == 0)
+        .for_each(|check| add_result(chart, &check.row));
     Ok(())
 }
 

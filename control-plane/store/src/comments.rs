@@ -32,7 +32,8 @@ pub async fn insert(
             (organisation_id, incident_id, number, author_id, text, created_at)
         VALUES ($1, $2, $3, $4, $5, $6)";
 
-    let updated = tx.fetch_optional(NEXT_EVENT_NUMBER, params![organisation_id, incident_id]).await?;
+    let updated =
+        tx.fetch_optional(NEXT_EVENT_NUMBER, params![organisation_id, incident_id]).await?;
     let Some(row) = updated else { return Ok(None) };
     let number: i64 = row.get("last_event")?;
 

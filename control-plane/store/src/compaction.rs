@@ -28,7 +28,11 @@ pub struct PackedChecks {
 }
 
 /// Returns the series last compacted before `before`, least recently compacted first.
-pub async fn list_due(tx: &mut Tx, before: Timestamp, limit: i64) -> Result<Vec<Series>, StoreError> {
+pub async fn list_due(
+    tx: &mut Tx,
+    before: Timestamp,
+    limit: i64,
+) -> Result<Vec<Series>, StoreError> {
     const SQL: &str = "SELECT id, organisation_id, monitor_id, region_id FROM series
         WHERE compacted_at < $1 ORDER BY compacted_at LIMIT $2";
     let rows = tx.fetch_all(SQL, params![before, limit]).await?;
@@ -133,7 +137,8 @@ pub async fn delete_expired(
     results_before: Timestamp,
     summaries_before: Timestamp,
 ) -> Result<u64, StoreError> {
-    const DELETE_SEGMENTS: &str = "DELETE FROM segments WHERE series = $1 AND day < $2 RETURNING checks";
+    const DELETE_SEGMENTS: &str =
+        "DELETE FROM segments WHERE series = $1 AND day < $2 RETURNING checks";
     const DELETE_CHECKS: &str = "DELETE FROM checks WHERE series = $1 AND due_us < $2
         AND due_us / 1000 + arrival_ms < $3";
     const DELETE_SUMMARIES: &str = "DELETE FROM summaries WHERE series = $1 AND day < $2";
@@ -184,7 +189,10 @@ pub struct PackedLegacyResults {
 }
 
 /// Packs up to `limit` results from the legacy table. Returns `None` if the table is empty.
-pub async fn pack_legacy(tx: &mut Tx, limit: i64) -> Result<Option<PackedLegacyResults>, StoreError> {
+pub async fn pack_legacy(
+    tx: &mut Tx,
+    limit: i64,
+) -> Result<Option<PackedLegacyResults>, StoreError> {
     let Some(series_key) = legacy::next_series_key(tx).await? else { return Ok(None) };
     let mut checks = legacy::load_oldest(tx, series_key, limit).await?;
     let slot_key = |check: &StoredCheck| (check.row.revision, check.row.slot);
@@ -202,13 +210,22 @@ pub async fn pack_legacy(tx: &mut Tx, limit: i64) -> Result<Option<PackedLegacyR
     let result_count = checks.len() as u64;
     let (undated, dated) = checks.into_iter().partition(StoredCheck::is_undated);
     let days = merge_with_segments(tx, series_id.unwrap_or(-1), dated).await?;
-    Ok(Some(PackedLegacyResults { series_key, series_id: series_id.unwrap_or(-1), last_slot_key, result_count, undated, days }))
+    Ok(Some(PackedLegacyResults {
+        series_key,
+        series_id: series_id.unwrap_or(-1),
+        last_slot_key,
+        result_count,
+        undated,
+        days,
+    }))
 }
 
 /// Writes packed results and deletes them from the legacy table.
 pub async fn write_legacy(tx: &mut Tx, packed: PackedLegacyResults) -> Result<(), StoreError> {
     let (organisation_id, monitor_id, region_id) = packed.series_key;
-    if legacy::delete_through(tx, packed.series_key, packed.last_slot_key).await? != packed.result_count {
+    if legacy::delete_through(tx, packed.series_key, packed.last_slot_key).await?
+        != packed.result_count
+    {
         return Err(StoreError::Conflict);
     }
 

@@ -1,6 +1,6 @@
 //! Tracks monitors whose responses must match across regions, and any differences found.
 
-use super::results::{Direction, load_recent, load_range};
+use super::results::{Direction, load_range, load_recent};
 use super::series::Series;
 use super::{StoreError, Tx, to_json_column};
 use crate::limits::MIN_COMPACTION_AGE;
@@ -119,7 +119,9 @@ pub async fn load_readings(
 impl ComparisonFilter {
     fn extract_readings(self, checks: Vec<StoredCheck>) -> Vec<Reading> {
         let is_success = |outcome| {
-            [wire::Outcome::Ok, wire::Outcome::Degraded].iter().any(|success| *success as i64 == outcome)
+            [wire::Outcome::Ok, wire::Outcome::Degraded]
+                .iter()
+                .any(|success| *success as i64 == outcome)
         };
         let should_compare = |row: &NewResult| {
             (row.revision, row.confirmation_index) == (self.revision, 0)

@@ -1,7 +1,7 @@
 //! Loads response times, individually for SLOs and as histograms for reports.
 
 use super::segments::body_column_error;
-use super::{StoreError, Tx, fetch_json_rows, gathered, encode_json_rows};
+use super::{StoreError, Tx, encode_json_rows, fetch_json_rows, gathered};
 use crate::limits::SUMMARY_BATCH_SIZE;
 use crate::params;
 use hyperverge_control_core::latency::Timing;
@@ -21,7 +21,9 @@ pub async fn load_timings(
     let [first_day, last_day] =
         [range.start, range.end - TimeDelta::MILLISECOND].map(|at| epoch_day(at.to_micros()));
     for row in tx.fetch_all(SQL, params![series_id, first_day, last_day]).await? {
-        timings.extend(unpack_timings(&row.get::<Vec<u8>>("body")?, range).map_err(body_column_error)?);
+        timings.extend(
+            unpack_timings(&row.get::<Vec<u8>>("body")?, range).map_err(body_column_error)?,
+        );
     }
     timings.sort_by_key(|check| check.due_at);
     Ok(timings)
@@ -47,7 +49,10 @@ pub async fn load_histograms(
         for row in tx.fetch_all(select_uncompacted, params![queries_json]).await? {
             let index = row.get::<i64>("place")? as usize;
             let (series, range) = &batch[index];
-            load_uncompacted_timings(tx, *series, range).await?.iter().for_each(|timing| batch_histograms[index].add_check(timing));
+            load_uncompacted_timings(tx, *series, range)
+                .await?
+                .iter()
+                .for_each(|timing| batch_histograms[index].add_check(timing));
         }
         histograms.extend(batch_histograms);
     }
@@ -77,7 +82,9 @@ async fn load_compacted_histograms(
             let summary: Vec<u8> = row.get("summary")?;
             let segment: Option<Vec<u8>> = row.get("segment")?;
             let range = &mut ranges[row.get::<i64>("place")? as usize];
-            range.add_day(row.get("day")?, &summary, segment.as_deref()).map_err(body_column_error)?;
+            range
+                .add_day(row.get("day")?, &summary, segment.as_deref())
+                .map_err(body_column_error)?;
         }
         Ok(ranges.into_iter().map(|range| range.checks).collect())
     };
@@ -101,7 +108,14 @@ async fn load_uncompacted_timings(
         uuids [],
         "FROM checks WHERE series = $1 AND due_us >= $2 AND due_us < $3 AND burst_index = 0"
     );
-    let rows =
-        fetch_json_rows(tx, sql, params![series_id, range.start.to_micros(), range.end.to_micros()]).await?;
-    Ok(rows.into_iter().filter_map(|(due_us, outcome, duration_us)| Timing::new(due_us, outcome, duration_us)).collect())
+    let rows = fetch_json_rows(
+        tx,
+        sql,
+        params![series_id, range.start.to_micros(), range.end.to_micros()],
+    )
+    .await?;
+    Ok(rows
+        .into_iter()
+        .filter_map(|(due_us, outcome, duration_us)| Timing::new(due_us, outcome, duration_us))
+        .collect())
 }

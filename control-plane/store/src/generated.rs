@@ -39,7 +39,9 @@ pub async fn backdate_revision(
     const UPDATE_REVISION: &str = "UPDATE monitor_revisions SET created_at = $4
         WHERE organisation_id = $1 AND monitor_id = $2 AND revision = $3";
     tx.execute(UPDATE_MONITOR, params![organisation_id, monitor_id, created_at]).await?;
-    tx.execute(UPDATE_REVISION, params![organisation_id, monitor_id, revision, created_at]).await.map(drop)
+    tx.execute(UPDATE_REVISION, params![organisation_id, monitor_id, revision, created_at])
+        .await
+        .map(drop)
 }
 
 /// Inserts an already-ended assignment that covers `period`.

@@ -5,7 +5,7 @@
 //! two groups: one low-priority group and one that has reached quorum. Membership is recorded in
 //! each incident's `group_id`.
 
-use super::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::limits::TIMELINE_NOTE_BATCH_SIZE;
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
@@ -69,7 +69,11 @@ pub async fn get(
     id: GroupId,
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups WHERE organisation_id = $1 AND id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(group_from_row).transpose()
+    tx.fetch_optional(SQL, params![organisation_id, id])
+        .await?
+        .as_ref()
+        .map(group_from_row)
+        .transpose()
 }
 
 /// Returns the group whose lead incident is `lead_id`.
@@ -80,7 +84,11 @@ pub async fn find_by_lead(
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, lead_id]).await?.as_ref().map(group_from_row).transpose()
+    tx.fetch_optional(SQL, params![organisation_id, lead_id])
+        .await?
+        .as_ref()
+        .map(group_from_row)
+        .transpose()
 }
 
 /// Returns the groups whose lead incident is in `lead_ids`.
@@ -308,7 +316,8 @@ pub async fn add_timeline_notes(
         FROM listed l CROSS JOIN incidents i WHERE i.organisation_id = $1 AND i.id = l.incident_id");
 
     let passes = split_into_passes(notes);
-    let batches: Vec<_> = passes.iter().flat_map(|pass| pass.chunks(TIMELINE_NOTE_BATCH_SIZE)).collect();
+    let batches: Vec<_> =
+        passes.iter().flat_map(|pass| pass.chunks(TIMELINE_NOTE_BATCH_SIZE)).collect();
     for batch in batches {
         let rows = encode_json_rows(batch.iter().map(|note| note_to_json(note)));
         tx.execute(increment_event_number, params![organisation_id, &rows]).await?;

@@ -2,12 +2,12 @@
 //!
 //! Lock the monitor's state with [`super::states::lock`] before modifying its heartbeat data.
 
-use super::{Row, StoreError, Tx, to_json_column, presence};
+use super::{Row, StoreError, Tx, presence, to_json_column};
 use crate::limits::MAX_JOB_REPORTS;
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::roles::Role;
-use hyperverge_control_core::heartbeat::{RecoveryLimiter, PingKind, PingHistory};
+use hyperverge_control_core::heartbeat::{PingHistory, PingKind, RecoveryLimiter};
 use hyperverge_control_core::ids::{HeartbeatReportId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use sha2::{Digest, Sha256};
@@ -33,12 +33,12 @@ pub async fn register(
     key: &str,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const SQL: &str =
-        "INSERT INTO heartbeats (organisation_id, monitor_id, key_hash, sealed_key,
+    const SQL: &str = "INSERT INTO heartbeats (organisation_id, monitor_id, key_hash, sealed_key,
             watched_since, look_at)
         VALUES ($1, $2, $3, $4, $5, 0)
         ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET look_at = 0";
-    let values = params![organisation_id, monitor_id, hash_key(key), encrypt_key(keys, job, key), now];
+    let values =
+        params![organisation_id, monitor_id, hash_key(key), encrypt_key(keys, job, key), now];
     tx.execute(SQL, values).await.map(drop)
 }
 
@@ -125,12 +125,15 @@ pub async fn load_states(
     let mut jobs: BTreeMap<MonitorId, PingHistory> =
         rows.iter().map(parse_row).collect::<Result<_, StoreError>>()?;
 
-    let Some(since) = jobs.values().map(PingHistory::last_activity_at).min() else { return Ok(jobs) };
+    let Some(since) = jobs.values().map(PingHistory::last_activity_at).min() else {
+        return Ok(jobs);
+    };
     let now = tx.now().await?;
     let absences = presence::downtime_periods(tx, Role::Api, since, now).await?;
     for job in jobs.values_mut() {
         let last_activity_at = job.last_activity_at();
-        job.downtimes = absences.iter().filter(|absence| absence.end > last_activity_at).cloned().collect();
+        job.downtimes =
+            absences.iter().filter(|absence| absence.end > last_activity_at).cloned().collect();
     }
     Ok(jobs)
 }
@@ -175,7 +178,8 @@ pub async fn save_state(
         state;
     let mut values = params![organisation_id, monitor_id, *started_at, *ended_at, failure.clone()];
     let fault = to_json_column("last_fault", &recoveries.fault)?;
-    let carryover = carryover.as_ref().map(|value| to_json_column("carryover", value)).transpose()?;
+    let carryover =
+        carryover.as_ref().map(|value| to_json_column("carryover", value)).transpose()?;
     values.extend(params![
         recoveries.refilled_at,
         recoveries.settles_at,
@@ -257,10 +261,8 @@ pub async fn load_log_tails(
     let mut log_tails = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         if let Some(log) = row.get::<Option<String>>("log")? {
-            log_tails.insert(
-                row.get("monitor_id")?,
-                hyperverge_control_core::heartbeat::log_tail(&log),
-            );
+            log_tails
+                .insert(row.get("monitor_id")?, hyperverge_control_core::heartbeat::log_tail(&log));
         }
     }
     Ok(log_tails)

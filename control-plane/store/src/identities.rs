@@ -85,7 +85,11 @@ pub async fn find_by_subject(
     subject: &str,
 ) -> Result<Option<Identity>, StoreError> {
     const SQL: &str = "SELECT * FROM identities WHERE issuer = $1 AND subject = $2";
-    tx.fetch_optional(SQL, params![issuer, subject]).await?.as_ref().map(identity_from_row).transpose()
+    tx.fetch_optional(SQL, params![issuer, subject])
+        .await?
+        .as_ref()
+        .map(identity_from_row)
+        .transpose()
 }
 
 /// Returns the user's identity at the given issuer, if any.
@@ -123,7 +127,11 @@ pub async fn claim_due(
         WHERE check_at <= $2 AND (organisation_id, user_id) IN (SELECT organisation_id, user_id
             FROM identities WHERE issuer = $1 AND check_at <= $2 ORDER BY check_at LIMIT 1)
         RETURNING *";
-    tx.fetch_optional(SQL, params![issuer, now, retry_at]).await?.as_ref().map(identity_from_row).transpose()
+    tx.fetch_optional(SQL, params![issuer, now, retry_at])
+        .await?
+        .as_ref()
+        .map(identity_from_row)
+        .transpose()
 }
 
 /// Deletes a user's SSO identity. Returns whether it existed.

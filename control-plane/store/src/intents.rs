@@ -3,7 +3,7 @@
 //! An intent is stored in the transaction that changes the incident. Once it is due, the correlator
 //! either completes it or, while it is suppressed, postpones it.
 
-use super::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
@@ -147,9 +147,13 @@ pub async fn load_next_batch(
         ORDER BY quiet, due_at LIMIT $3";
 
     let read_id = |row: &Row| row.get::<IncidentId>("incident_id");
-    let values = params![organisation_id, now, now + MAX_INTENT_DELAY, include_resolutions, limits.urgent];
+    let values =
+        params![organisation_id, now, now + MAX_INTENT_DELAY, include_resolutions, limits.urgent];
     let mut ids = tx.fetch_as(SELECT_URGENT, values, read_id).await?;
-    ids.extend(tx.fetch_as(SELECT_NON_URGENT, params![organisation_id, now, limits.non_urgent], read_id).await?);
+    ids.extend(
+        tx.fetch_as(SELECT_NON_URGENT, params![organisation_id, now, limits.non_urgent], read_id)
+            .await?,
+    );
     list_pending_for_incidents(tx, organisation_id, ids).await
 }
 
@@ -248,7 +252,10 @@ pub async fn postpone(
 }
 
 fn pending_intent_from_row(row: &Row) -> Result<PendingIntentRow, StoreError> {
-    Ok(PendingIntentRow { intent: intent_from_row(row)?, suppression_reason: row.get("hold_reason")? })
+    Ok(PendingIntentRow {
+        intent: intent_from_row(row)?,
+        suppression_reason: row.get("hold_reason")?,
+    })
 }
 
 fn intent_from_row(row: &Row) -> Result<Intent, StoreError> {

@@ -57,7 +57,10 @@ impl JobSpool {
     /// report.
     pub async fn has_reports_for(&self, monitor_id: MonitorId) -> Result<bool, StoreError> {
         let monitor_key = monitor_id.to_string();
-        self.run_blocking(move |dir| Ok(list_report_files(dir)?.iter().any(|name| name.contains(&monitor_key)))).await
+        self.run_blocking(move |dir| {
+            Ok(list_report_files(dir)?.iter().any(|name| name.contains(&monitor_key)))
+        })
+        .await
     }
 
     /// Durably writes a report to the spool. Returns `false` if the spool is full.
@@ -139,7 +142,9 @@ fn max_reports_per_job() -> usize {
 fn list_report_files(dir: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in ignore_not_found(fs::read_dir(dir))?.into_iter().flatten() {
-        names.extend(entry?.file_name().into_string().ok().filter(|name| name.ends_with(REPORT_EXTENSION)));
+        names.extend(
+            entry?.file_name().into_string().ok().filter(|name| name.ends_with(REPORT_EXTENSION)),
+        );
     }
     names.sort_unstable();
     Ok(names)

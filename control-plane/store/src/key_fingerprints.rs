@@ -122,8 +122,10 @@ async fn set_current(
 /// don't record the keys that they trust.
 async fn backfill_trusted_keys(tx: &mut Tx) -> Result<(), StoreError> {
     let keys = list(tx).await?.into_iter();
-    let current_keys = keys.filter(|key| key.kind.is_used_by_agents() && key.state == KeyState::Current);
-    let fingerprints = current_keys.map(|key| key.fingerprint).collect::<Fingerprints>().to_string();
+    let current_keys =
+        keys.filter(|key| key.kind.is_used_by_agents() && key.state == KeyState::Current);
+    let fingerprints =
+        current_keys.map(|key| key.fingerprint).collect::<Fingerprints>().to_string();
     for sql in [
         "UPDATE enrollment_tokens SET trusted_keys = $1 WHERE trusted_keys = ''",
         "UPDATE agents SET trusted_keys = $1 WHERE trusted_keys = ''",

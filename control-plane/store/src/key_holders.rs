@@ -27,7 +27,9 @@ pub async fn upsert(tx: &mut Tx, run_id: ProcessId, holder: &KeyHolder) -> Resul
     let KeyHolder { process, held, in_use } = holder;
     tx.execute(SQL, params![run_id, process, held.to_string(), in_use.to_string(), now]).await?;
     // Also delete rows with future timestamps, which were written before the clock went backwards.
-    tx.execute(DELETE_STALE, params![now - 10 * KEY_HOLDER_TIMEOUT, now + KEY_HOLDER_TIMEOUT]).await.map(drop)
+    tx.execute(DELETE_STALE, params![now - 10 * KEY_HOLDER_TIMEOUT, now + KEY_HOLDER_TIMEOUT])
+        .await
+        .map(drop)
 }
 
 /// Removes the entry for a process instance that is exiting.
@@ -40,7 +42,8 @@ pub async fn list_running(tx: &mut Tx) -> Result<Vec<KeyHolder>, StoreError> {
     const SQL: &str = "SELECT * FROM key_holders WHERE heard_at > $1 ORDER BY process";
     let since = tx.now().await? - KEY_HOLDER_TIMEOUT;
     let rows = tx.fetch_all(SQL, params![since]).await?;
-    let parse_row = |row: &Row| Ok(from_row!(row => KeyHolder { get: process; parse: held, in_use; }));
+    let parse_row =
+        |row: &Row| Ok(from_row!(row => KeyHolder { get: process; parse: held, in_use; }));
     rows.iter().map(parse_row).collect()
 }
 
@@ -50,7 +53,8 @@ pub async fn promote_ready_keys(tx: &mut Tx, caller_keys: &Fingerprints) -> Resu
     let holders = list_running(tx).await?;
     for key in key_fingerprints::list(tx).await? {
         let mut key_sets = holders.iter().map(|holder| &holder.held).chain([caller_keys]);
-        if key.state == KeyState::Next && key_sets.all(|key_set| key_set.contains(&key.fingerprint)) {
+        if key.state == KeyState::Next && key_sets.all(|key_set| key_set.contains(&key.fingerprint))
+        {
             key_fingerprints::promote(tx, &key).await?;
         }
     }

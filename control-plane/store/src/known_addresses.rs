@@ -34,6 +34,7 @@ pub async fn record_sign_in(
             SELECT network FROM known_addresses WHERE organisation_id = $1 AND user_id = $2
             ORDER BY last_sign_in_at DESC, network LIMIT $4 OFFSET $3)";
     tx.execute(UPSERT, params![organisation, user, network.to_string(), now]).await?;
-    let values = params![organisation, user, limits::MAX_KNOWN_NETWORKS, limits::MAX_KNOWN_NETWORKS];
+    let values =
+        params![organisation, user, limits::MAX_KNOWN_NETWORKS, limits::MAX_KNOWN_NETWORKS];
     tx.execute(EVICT_OLDEST, values).await.map(drop)
 }

@@ -40,8 +40,10 @@ pub async fn acquire(
     let held_until = now + duration;
     let row =
         tx.fetch_optional(SQL, params![organisation_id, name, holder, now, held_until]).await?;
-    row.map(|row| Ok(Lease { organisation_id, name, holder, fencing_token: row.get("fence")?, held_until }))
-        .transpose()
+    row.map(|row| {
+        Ok(Lease { organisation_id, name, holder, fencing_token: row.get("fence")?, held_until })
+    })
+    .transpose()
 }
 
 /// Returns `true` if `lease` is unexpired and its fencing token is current. If so, locks the lease
@@ -83,7 +85,10 @@ pub(super) async fn write_timestamp(tx: &mut Tx, name: &str) -> Result<(), Store
 }
 
 /// Returns the time last stored under `name` by [`write_timestamp`].
-pub(super) async fn read_timestamp(tx: &mut Tx, name: &str) -> Result<Option<Timestamp>, StoreError> {
+pub(super) async fn read_timestamp(
+    tx: &mut Tx,
+    name: &str,
+) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT held_until FROM leases WHERE organisation_id = $1 AND name = $2";
     let row = tx.fetch_optional(SQL, params![OrganisationId::nil(), name]).await?;
     row.map(|row| row.get("held_until")).transpose()

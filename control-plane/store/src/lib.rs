@@ -59,17 +59,16 @@ pub mod links;
 pub mod login_sessions;
 pub mod manual_corrections;
 pub mod monitor_names;
-pub mod monitors;
 pub mod monitor_search;
+pub mod monitors;
 pub mod named_secrets;
 pub mod names;
 pub mod notices;
 pub mod objectives;
 pub mod organisations;
 pub mod outboxes;
-pub mod uptime_history;
-pub mod presence;
 pub mod pipeline_health;
+pub mod presence;
 pub mod record;
 pub mod references;
 pub mod regions;
@@ -83,7 +82,6 @@ pub mod sealing;
 pub mod second_factors;
 pub mod segments;
 pub mod series;
-pub mod target_observations;
 pub mod size;
 pub mod slow_days;
 pub mod sources;
@@ -94,18 +92,19 @@ pub mod statistics;
 pub mod status_pages;
 pub mod status_subscribers;
 pub mod suppressions;
+pub mod target_observations;
 pub mod tokens;
 pub mod traces;
 pub mod transfer;
 pub mod trials;
 pub mod upgrades;
 pub mod uptime;
+pub mod uptime_history;
 pub mod users;
 pub mod votes;
 
 mod bulk;
 mod error;
-mod tx_connection;
 mod migrator;
 mod older;
 mod postgres;
@@ -113,6 +112,7 @@ mod profile;
 mod sqlite;
 mod table;
 mod tx;
+mod tx_connection;
 mod value;
 
 pub use bulk::BulkWrites;
@@ -363,10 +363,15 @@ impl Store {
 
     /// Overwrites the remnants of deleted rows in a SQLite file, stopping after about `budget`.
     /// Each call resumes where the previous call stopped.
-    pub async fn overwrite_unused(&self, budget: Duration) -> Result<OverwriteProgress, StoreError> {
+    pub async fn overwrite_unused(
+        &self,
+        budget: Duration,
+    ) -> Result<OverwriteProgress, StoreError> {
         match &self.backend {
             Backend::Sqlite(database) => database.overwrite_unused(budget).await,
-            Backend::Postgres(_) => Ok(OverwriteProgress { is_done: true, ..OverwriteProgress::default() }),
+            Backend::Postgres(_) => {
+                Ok(OverwriteProgress { is_done: true, ..OverwriteProgress::default() })
+            }
         }
     }
 
@@ -398,7 +403,10 @@ fn encode_json_bytes(bytes: Vec<u8>) -> String {
 }
 
 /// Serialises `value` as JSON for storage in `column`.
-fn to_json_column<T: serde::Serialize>(column: &'static str, value: &T) -> Result<String, StoreError> {
+fn to_json_column<T: serde::Serialize>(
+    column: &'static str,
+    value: &T,
+) -> Result<String, StoreError> {
     serde_json::to_string(value)
         .map_err(|error| StoreError::Column { column, source: Box::new(error) })
 }

@@ -71,7 +71,11 @@ pub async fn find(
 ) -> Result<Option<Link>, StoreError> {
     const SQL: &str = "SELECT organisation_id, email, role, created_by, created_at, expires_at
         FROM links WHERE token_hash = $1 AND purpose = $2 AND expires_at > $3";
-    tx.fetch_optional(SQL, params![token_hash, purpose, now]).await?.as_ref().map(link_from_row).transpose()
+    tx.fetch_optional(SQL, params![token_hash, purpose, now])
+        .await?
+        .as_ref()
+        .map(link_from_row)
+        .transpose()
 }
 
 /// Returns the pending invitations, ordered by email address.

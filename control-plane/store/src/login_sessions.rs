@@ -65,7 +65,11 @@ pub enum Redemption {
 }
 
 /// Redeems a refresh token. If two requests race, only one is accepted.
-pub async fn redeem(tx: &mut Tx, token_hash: Vec<u8>, now: Timestamp) -> Result<Redemption, StoreError> {
+pub async fn redeem(
+    tx: &mut Tx,
+    token_hash: Vec<u8>,
+    now: Timestamp,
+) -> Result<Redemption, StoreError> {
     const MARK_USED: &str = "UPDATE sessions SET used_at = $2
         WHERE token_hash = $1 AND used_at IS NULL AND revoked_at IS NULL AND expires_at > $2
         RETURNING organisation_id, id, family_id, user_id, generation, created_at, expires_at,

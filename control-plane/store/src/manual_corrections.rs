@@ -1,6 +1,8 @@
 //! Storage for manual uptime corrections, which reference monitors by ID.
 
-use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column, encode_json_uuid, encode_json_rows};
+use super::{
+    Record, Row, StoreError, Table, Tx, Value, encode_json_rows, encode_json_uuid, to_json_column,
+};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{CorrectionId, MonitorId, OrganisationId, UserId};
 use hyperverge_control_core::notification::Labels;
@@ -51,7 +53,8 @@ pub async fn attach(
     let sql = crate::listed!(tx, "$4", [id uuid],
         "INSERT INTO corrected_monitors (organisation_id, monitor_id, correction_id, ends_at)
         SELECT $1, l.id, $2, $3 FROM listed l");
-    let monitors_json = encode_json_rows(monitors.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
+    let monitors_json =
+        encode_json_rows(monitors.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
     tx.execute(sql, params![organisation, correction.id, correction.time.end, monitors_json])
         .await
         .map(drop)
@@ -85,7 +88,9 @@ pub(super) async fn list_for_monitors(
             AND c.ends_at > $2 AND c.starts_at < $3 AND m.monitor_id ", uuids "$4",
         " ORDER BY c.starts_at, c.id");
     let rows = tx.fetch_all(sql, params![organisation, range.start, range.end, monitors]).await?;
-    rows.iter().map(|row| Ok((row.get("monitor_id")?, correction_from_row(row)?, row.json("labels")?))).collect()
+    rows.iter()
+        .map(|row| Ok((row.get("monitor_id")?, correction_from_row(row)?, row.json("labels")?)))
+        .collect()
 }
 
 fn correction_from_row(row: &Row) -> Result<ManualCorrection, StoreError> {

@@ -19,8 +19,10 @@ fn build_migrator(files: &[(&str, &'static str)]) -> Migrator {
 }
 
 fn parse_migration(file_name: &str, sql: &'static str) -> Migration {
-    const INVALID_NAME_MESSAGE: &str = "the file of a migration is named like 0001_first_tables.sql";
-    let (version, description) = file_name.trim_end_matches(".sql").split_once('_').expect(INVALID_NAME_MESSAGE);
+    const INVALID_NAME_MESSAGE: &str =
+        "the file of a migration is named like 0001_first_tables.sql";
+    let (version, description) =
+        file_name.trim_end_matches(".sql").split_once('_').expect(INVALID_NAME_MESSAGE);
     Migration::new(
         version.parse().expect(INVALID_NAME_MESSAGE),
         description.replace('_', " ").into(),

@@ -75,7 +75,8 @@ pub async fn list_page(
     after: &str,
     limit: i64,
 ) -> Result<Vec<Monitor>, StoreError> {
-    let matches = list_names(tx, organisation, filter, after, usize::try_from(limit).unwrap_or(0)).await?;
+    let matches =
+        list_names(tx, organisation, filter, after, usize::try_from(limit).unwrap_or(0)).await?;
     monitors::get_many(tx, organisation, matches.into_iter().map(|(id, _)| id).collect()).await
 }
 
@@ -97,10 +98,10 @@ pub async fn list_names(
     let state = filter.state.map_or("", State::as_str);
     let depends_on_lag = matches!(filter.state, Some(State::Up | State::Unknown));
     let lagging = if depends_on_lag {
-LaggingMonitors::load(tx, organisation, None).await?
-} else {
-LaggingMonitors::default()
-};
+        LaggingMonitors::load(tx, organisation, None).await?
+    } else {
+        LaggingMonitors::default()
+    };
     let stored_verdict = if lagging.is_empty() { state } else { State::Up.as_str() };
 
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
@@ -114,9 +115,13 @@ LaggingMonitors::default()
         for row in &rows {
             after = row.get("name")?;
             let id = row.get("id")?;
-            let (verdict, _) = lagging.display_verdict(id, (row.parse("verdict")?, Timestamp::UNIX_EPOCH));
+            let (verdict, _) =
+                lagging.display_verdict(id, (row.parse("verdict")?, Timestamp::UNIX_EPOCH));
             let state_matches = !depends_on_lag || verdict.as_str() == state;
-            if matches.len() < limit && state_matches && filter.matches(row, &after, text.as_deref())? {
+            if matches.len() < limit
+                && state_matches
+                && filter.matches(row, &after, text.as_deref())?
+            {
                 matches.push((id, after.clone()));
             }
         }
@@ -130,7 +135,10 @@ LaggingMonitors::default()
 }
 
 /// Returns `true` if `labels` contains all `required` labels. See [`Filter::labels`].
-pub fn has_labels(labels: &BTreeMap<String, String>, required: &[(String, Option<String>)]) -> bool {
+pub fn has_labels(
+    labels: &BTreeMap<String, String>,
+    required: &[(String, Option<String>)],
+) -> bool {
     required.iter().all(|(label, value)| {
         labels.get(label).is_some_and(|actual| value.as_ref().is_none_or(|value| value == actual))
     })
@@ -155,7 +163,8 @@ impl Filter {
         }
 
         let spec: SearchableSpec = row.json("open_spec")?;
-        let contains_text = |field: &str| text.is_none_or(|text| field.to_lowercase().contains(text));
+        let contains_text =
+            |field: &str| text.is_none_or(|text| field.to_lowercase().contains(text));
         Ok(self.kind.is_none_or(|kind| kind == spec.kind)
             && has_labels(&spec.labels, &self.labels)
             && self.region.as_ref().is_none_or(|region| spec.is_checked_from(region))

@@ -4,7 +4,9 @@
 //! locked to change the verdict. A revision's secrets are kept only while an agent may need them.
 
 use super::specs::{self, EncodedSpec};
-use super::{Row, StoreError, Tx, assignments, encode_json_bytes, encode_json_uuid, encode_json_rows};
+use super::{
+    Row, StoreError, Tx, assignments, encode_json_bytes, encode_json_rows, encode_json_uuid,
+};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -86,7 +88,8 @@ async fn add_revisions(
             (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
         SELECT $1, l.id, l.revision, l.spec, l.filled, $3, $4 FROM listed l");
 
-    let unplanned: Vec<_> = revisions.iter().map(|revision| (revision.monitor_id, revision.number)).collect();
+    let unplanned: Vec<_> =
+        revisions.iter().map(|revision| (revision.monitor_id, revision.number)).collect();
     let rows = revisions.into_iter().map(|revision| {
         let id = encode_json_uuid(revision.monitor_id);
         let encrypted_spec = revision.encrypted_spec.map(encode_json_bytes);
@@ -134,10 +137,16 @@ pub async fn insert_all(
             "id": encode_json_uuid(id), "name": spec.name, "spec": redacted,
             "sealed": encrypted.map(encode_json_bytes), "enabled": spec.enabled,
         }));
-        revisions.push(NewRevision { monitor_id: id, number: 1, redacted_spec: redacted, encrypted_spec: resolved });
+        revisions.push(NewRevision {
+            monitor_id: id,
+            number: 1,
+            redacted_spec: redacted,
+            encrypted_spec: resolved,
+        });
     }
 
-    tx.execute(insert_monitors, params![organisation, encode_json_rows(rows.into_iter()), now]).await?;
+    tx.execute(insert_monitors, params![organisation, encode_json_rows(rows.into_iter()), now])
+        .await?;
     let ids = monitors.iter().map(|(id, _)| json!({ "id": encode_json_uuid(*id) }));
     tx.execute(insert_states, params![organisation, encode_json_rows(ids), now]).await?;
     add_revisions(tx, organisation, revisions, false, now).await
@@ -187,7 +196,8 @@ pub async fn lock_all(
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
     let select_for_update = crate::among!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
-    let rows = tx.fetch_all(tx.for_update(select, select_for_update), params![organisation, ids]).await?;
+    let rows =
+        tx.fetch_all(tx.for_update(select, select_for_update), params![organisation, ids]).await?;
     rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
 }
 
@@ -254,7 +264,8 @@ async fn find_referencing(
     let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{referenced_name}\"%")]).await?;
     let mut names = Vec::new();
     for row in &rows {
-        if references_in(&specs::redacted_from_row(row)?).iter().any(|name| name == referenced_name) {
+        if references_in(&specs::redacted_from_row(row)?).iter().any(|name| name == referenced_name)
+        {
             names.push((row.get("id")?, row.get("name")?));
         }
     }
@@ -311,13 +322,19 @@ pub async fn replace(
 
     // Redact before comparing, because the stored specification is redacted too.
     let redacted_spec = hyperverge_control_core::secrets::redact(spec);
-    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_same_target(&redacted_spec)) {
+    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_same_target(&redacted_spec))
+    {
         tx.execute(SET_TARGET_REVISION, params![organisation, id, revision]).await?;
         let series = super::series::list_for_monitor(tx, organisation, id, None).await?;
-        super::latency::baselines::request_update(tx, series.iter().map(|entry| entry.id).collect()).await?;
+        super::latency::baselines::request_update(
+            tx,
+            series.iter().map(|entry| entry.id).collect(),
+        )
+        .await?;
     }
 
-    let EncodedSpec { redacted, encrypted, resolved } = specs::encode(tx, keys, (organisation, id), spec).await?;
+    let EncodedSpec { redacted, encrypted, resolved } =
+        specs::encode(tx, keys, (organisation, id), spec).await?;
     let name = &spec.name;
     let enabled = spec.enabled;
     let values = params![organisation, id, name, revision, &redacted, encrypted, enabled, now];
@@ -325,7 +342,12 @@ pub async fn replace(
 
     super::states::request_evaluation(tx, organisation, vec![id]).await?;
     super::alerts::marks::mark_monitor(tx, organisation, id).await?;
-    let revisions = vec![NewRevision { monitor_id: id, number: revision, redacted_spec: redacted, encrypted_spec: resolved }];
+    let revisions = vec![NewRevision {
+        monitor_id: id,
+        number: revision,
+        redacted_spec: redacted,
+        encrypted_spec: resolved,
+    }];
     add_revisions(tx, organisation, revisions, false, now).await
 }
 
@@ -371,7 +393,12 @@ pub async fn delete_all(
     for monitor in monitors {
         let number = monitor.revision + 1;
         let redacted_spec = super::to_json_column("open_spec", &monitor.spec)?;
-        revisions.push(NewRevision { monitor_id: monitor.id, number, redacted_spec, encrypted_spec: None });
+        revisions.push(NewRevision {
+            monitor_id: monitor.id,
+            number,
+            redacted_spec,
+            encrypted_spec: None,
+        });
     }
     add_revisions(tx, organisation, revisions, true, now).await
 }
@@ -440,8 +467,12 @@ pub async fn deleted_ids_by_name(
         return Ok(ids);
     }
 
-    for row in &tx.fetch_all(SQL, params![organisation, since, MAX_DELETED_MONITORS_SCANNED]).await? {
-        if let Some(spec) = specs::redacted_from_row(row).ok().filter(|spec| names.contains(&spec.name)) {
+    for row in
+        &tx.fetch_all(SQL, params![organisation, since, MAX_DELETED_MONITORS_SCANNED]).await?
+    {
+        if let Some(spec) =
+            specs::redacted_from_row(row).ok().filter(|spec| names.contains(&spec.name))
+        {
             ids.entry(spec.name).or_insert(row.get("monitor_id")?);
         }
     }
@@ -470,7 +501,12 @@ pub async fn load_enabled(
         let revision: i64 = row.get("revision")?;
         Ok(specs::redacted_from_row(row).ok().map(|spec| (id, FleetMonitor::new(revision, spec))))
     };
-    Ok(tx.fetch_as(sql, params![organisation, ids], parse_row).await?.into_iter().flatten().collect())
+    Ok(tx
+        .fetch_as(sql, params![organisation, ids], parse_row)
+        .await?
+        .into_iter()
+        .flatten()
+        .collect())
 }
 
 fn monitor_from_row(row: &Row) -> Result<Monitor, StoreError> {

@@ -61,8 +61,10 @@ pub async fn specs_for_incidents(
     organisation: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
 ) -> Result<BTreeMap<String, ObjectiveSpec>, StoreError> {
-    let slo_incidents = incidents.values().filter(|incident| incident.subject_kind == SubjectKind::Objective);
-    let ids: Vec<ObjectiveId> = slo_incidents.filter_map(|incident| incident.subject_id.parse().ok()).collect();
+    let slo_incidents =
+        incidents.values().filter(|incident| incident.subject_kind == SubjectKind::Objective);
+    let ids: Vec<ObjectiveId> =
+        slo_incidents.filter_map(|incident| incident.subject_id.parse().ok()).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -70,7 +72,10 @@ pub async fn specs_for_incidents(
     let sql = crate::among!(tx, "SELECT * FROM objectives WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
     rows.iter()
-        .map(|row| definitions::read::<ObjectiveSpec>(row).map(|objective| (objective.id.to_string(), objective.spec)))
+        .map(|row| {
+            definitions::read::<ObjectiveSpec>(row)
+                .map(|objective| (objective.id.to_string(), objective.spec))
+        })
         .collect()
 }
 
@@ -80,7 +85,10 @@ pub async fn referencing_channel(
     organisation: OrganisationId,
     channel: &str,
 ) -> Result<Vec<(ObjectiveId, String)>, StoreError> {
-    let candidates: Vec<StoredObjective> = definitions::find(tx, organisation, Some(channel)).await?;
-    let matching = candidates.into_iter().filter(|objective| objective.spec.notify.iter().any(|name| name == channel));
+    let candidates: Vec<StoredObjective> =
+        definitions::find(tx, organisation, Some(channel)).await?;
+    let matching = candidates
+        .into_iter()
+        .filter(|objective| objective.spec.notify.iter().any(|name| name == channel));
     Ok(matching.map(|objective| (objective.id, objective.spec.name)).collect())
 }

@@ -6,7 +6,7 @@
 //! migration and exits.
 
 use super::StoreError;
-use crate::limits::{UPGRADE_WARNING_DELAY, UPGRADE_WARNING_INTERVAL, UPGRADE_WAIT_TIMEOUT};
+use crate::limits::{UPGRADE_WAIT_TIMEOUT, UPGRADE_WARNING_DELAY, UPGRADE_WARNING_INTERVAL};
 use hyperverge_control_base::clock;
 use hyperverge_logging::warn;
 use std::time::{Duration, Instant};
@@ -36,7 +36,9 @@ impl UpgradeWaiter {
 
         // Delay the first warning, because an up-to-date control plane that is starting
         // concurrently appears in the list briefly.
-        let is_warning_due = self.last_warned_at.is_none_or(|warned_at| warned_at.elapsed() > UPGRADE_WARNING_INTERVAL);
+        let is_warning_due = self
+            .last_warned_at
+            .is_none_or(|warned_at| warned_at.elapsed() > UPGRADE_WARNING_INTERVAL);
         if is_warning_due && self.started_at.elapsed() > UPGRADE_WARNING_DELAY {
             self.last_warned_at = Some(clock::monotonic());
             warn!(who, "the upgrade waits for control planes of an older version; stop them");

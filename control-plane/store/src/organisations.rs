@@ -63,7 +63,8 @@ pub async fn list_ids(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
 /// limits.
 pub async fn lock(tx: &mut Tx, id: OrganisationId) -> Result<(), StoreError> {
     const SELECT: &str = "SELECT 1 AS n FROM organisations WHERE organisation_id = $1";
-    const SELECT_FOR_UPDATE: &str = "SELECT 1 AS n FROM organisations WHERE organisation_id = $1 FOR UPDATE";
+    const SELECT_FOR_UPDATE: &str =
+        "SELECT 1 AS n FROM organisations WHERE organisation_id = $1 FOR UPDATE";
     let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     tx.fetch_optional(sql, params![id]).await.map(drop)
 }
@@ -75,7 +76,9 @@ pub async fn primary_id(tx: &mut Tx) -> Result<Option<OrganisationId>, StoreErro
 }
 
 /// Returns the IDs of the first organisation and of the user who registered it.
-pub async fn installation_owner(tx: &mut Tx) -> Result<Option<(OrganisationId, UserId)>, StoreError> {
+pub async fn installation_owner(
+    tx: &mut Tx,
+) -> Result<Option<(OrganisationId, UserId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, owner_id FROM installation";
     let Some(row) = tx.fetch_optional(SQL, params![]).await? else { return Ok(None) };
     Ok(Some((row.get("organisation_id")?, row.get("owner_id")?)))
@@ -85,7 +88,9 @@ pub async fn installation_owner(tx: &mut Tx) -> Result<Option<(OrganisationId, U
 pub async fn find(tx: &mut Tx, id_or_name: &str) -> Result<Option<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM organisations
         WHERE organisation_id = $1 OR LOWER(name) = LOWER($2) LIMIT 2";
-    match &tx.fetch_all(SQL, params![id_or_name.parse::<OrganisationId>().ok(), id_or_name]).await?[..] {
+    match &tx.fetch_all(SQL, params![id_or_name.parse::<OrganisationId>().ok(), id_or_name]).await?
+        [..]
+    {
         [row] => row.get("organisation_id").map(Some),
         _ => Ok(None),
     }

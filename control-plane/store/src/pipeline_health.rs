@@ -4,7 +4,7 @@ use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::watchdog::{STALL_THRESHOLD, PipelineHealth};
+use hyperverge_control_core::watchdog::{PipelineHealth, STALL_THRESHOLD};
 
 /// Loads the health indicators at `now`. The outbox age is left at zero, because each process
 /// measures that itself.
@@ -20,7 +20,9 @@ pub async fn load(tx: &mut Tx, now: Timestamp) -> Result<PipelineHealth, StoreEr
                         AND ended_at IS NULL)) AS reported_through";
 
     let values = params![OrganisationId::nil(), now, STALL_THRESHOLD];
-    let Some(row) = tx.fetch_optional(SQL, values).await? else { return Ok(PipelineHealth::default()) };
+    let Some(row) = tx.fetch_optional(SQL, values).await? else {
+        return Ok(PipelineHealth::default());
+    };
     let scheduled_until: Option<Timestamp> = row.get("scheduled_until")?;
     let reported_through: Option<Timestamp> = row.get("reported_through")?;
     Ok(PipelineHealth {
@@ -51,5 +53,8 @@ async fn are_all_deliveries_failing(tx: &mut Tx, now: Timestamp) -> Result<bool,
     let accepted = tx.fetch_optional(SELECT_LAST_ACCEPTED, params![]).await?;
     let accepted_at: Timestamp =
         accepted.map_or(Ok(Timestamp::UNIX_EPOCH), |row| row.get("settled_at"))?;
-    Ok(tx.fetch_optional(SELECT_FAILING, params![accepted_at, now - STALL_THRESHOLD]).await?.is_some())
+    Ok(tx
+        .fetch_optional(SELECT_FAILING, params![accepted_at, now - STALL_THRESHOLD])
+        .await?
+        .is_some())
 }

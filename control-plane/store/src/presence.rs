@@ -5,7 +5,7 @@ use super::{Row, StoreError, Tx, leases};
 use crate::{from_row, params};
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::ProcessId;
-use hyperverge_control_core::liveness::{self, GatewayRun, GATEWAY_TIMEOUT};
+use hyperverge_control_core::liveness::{self, GATEWAY_TIMEOUT, GatewayRun};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::ops::Range;
 
@@ -30,14 +30,16 @@ pub async fn record_alive(
         WHERE role = $1 AND run = $2 AND heard_at BETWEEN $3 - $4 AND $3";
     const SELECT_LAST_ALIVE: &str =
         "SELECT MAX(heard_at) AS at FROM presence WHERE role = $1 AND heard_at <= $2";
-    const START_PERIOD: &str = "INSERT INTO presence (role, run, since, heard_at) VALUES ($1, $2, $3, $3)
+    const START_PERIOD: &str =
+        "INSERT INTO presence (role, run, since, heard_at) VALUES ($1, $2, $3, $3)
         ON CONFLICT (role, run, since) DO UPDATE SET heard_at = excluded.heard_at";
 
     if tx.execute(EXTEND_PERIOD, params![role.as_str(), run_id, now, GATEWAY_TIMEOUT]).await? > 0 {
         return Ok(None);
     }
 
-    let last = tx.fetch_optional(SELECT_LAST_ALIVE, params![role.as_str(), now + GATEWAY_TIMEOUT]).await?;
+    let last =
+        tx.fetch_optional(SELECT_LAST_ALIVE, params![role.as_str(), now + GATEWAY_TIMEOUT]).await?;
     tx.execute(START_PERIOD, params![role.as_str(), run_id, now]).await?;
     last.map_or(Ok(None), |row| row.get("at"))
 }
@@ -54,12 +56,17 @@ pub async fn heartbeats_reliable_since(
     now: Timestamp,
 ) -> Result<Timestamp, StoreError> {
     // Ignore a future timestamp, which was written before the clock went backwards.
-    let delayed_at = leases::read_timestamp(tx, HEARTBEAT_DELAY_KEY).await?.filter(|at| *at <= now + GATEWAY_TIMEOUT);
+    let delayed_at = leases::read_timestamp(tx, HEARTBEAT_DELAY_KEY)
+        .await?
+        .filter(|at| *at <= now + GATEWAY_TIMEOUT);
     Ok(delayed_at.map_or(since, |at| at.min(now).max(since)))
 }
 
 /// Returns the recent uptime periods of gateways.
-pub async fn recent_gateway_periods(tx: &mut Tx, now: Timestamp) -> Result<Vec<GatewayRun>, StoreError> {
+pub async fn recent_gateway_periods(
+    tx: &mut Tx,
+    now: Timestamp,
+) -> Result<Vec<GatewayRun>, StoreError> {
     load_uptime_periods(tx, Role::Gateway, now - GATEWAY_LOOKBACK).await
 }
 
@@ -86,14 +93,22 @@ pub async fn last_resumed_at(
     if last_downtime.as_ref().is_some_and(|absence| absence.end == now) {
         last_downtime = downtime_periods(tx, Role::Api, since, now).await?.pop();
     }
-    Ok(last_downtime.filter(|downtime| downtime.end > since && downtime.end - downtime.start > GATEWAY_TIMEOUT).map(|downtime| downtime.end))
+    Ok(last_downtime
+        .filter(|downtime| downtime.end > since && downtime.end - downtime.start > GATEWAY_TIMEOUT)
+        .map(|downtime| downtime.end))
 }
 
 /// Returns the uptime periods that ended after `since`, plus the period immediately before them.
-async fn load_uptime_periods(tx: &mut Tx, role: Role, since: Timestamp) -> Result<Vec<GatewayRun>, StoreError> {
+async fn load_uptime_periods(
+    tx: &mut Tx,
+    role: Role,
+    since: Timestamp,
+) -> Result<Vec<GatewayRun>, StoreError> {
     const SQL: &str = "SELECT since, heard_at FROM presence WHERE role = $1 AND heard_at >=
             COALESCE((SELECT MAX(heard_at) FROM presence WHERE role = $1 AND heard_at < $2), 0)
         ORDER BY heard_at DESC LIMIT $3";
     let rows = tx.fetch_all(SQL, params![role.as_str(), since, MAX_PERIODS]).await?;
-    rows.iter().map(|row: &Row| Ok(from_row!(row => GatewayRun { get: since, heard_at; }))).collect()
+    rows.iter()
+        .map(|row: &Row| Ok(from_row!(row => GatewayRun { get: since, heard_at; })))
+        .collect()
 }

@@ -30,7 +30,13 @@ impl Profile {
     /// is disabled.
     pub(super) fn start(caller: &'static Location<'static>, is_write: bool) -> Option<Box<Self>> {
         let requested_at = enabled!(target: "transactions", Level::TRACE).then(clock::monotonic)?;
-        Some(Box::new(Self { caller, is_write, requested_at, started_at: None, statements: Vec::new() }))
+        Some(Box::new(Self {
+            caller,
+            is_write,
+            requested_at,
+            started_at: None,
+            statements: Vec::new(),
+        }))
     }
 
     /// Records that the transaction has acquired its connection and, on SQLite, the write lock.

@@ -35,11 +35,14 @@ pub async fn find_candidates(
         WHERE organisation_id = $1 AND matchers LIKE $2 AND ends_at > $3 ORDER BY id LIMIT $4";
 
     let pattern = like_pattern(name.unwrap_or(ANY_NAME));
-    let pages = tx.fetch_all(SELECT_PAGES, params![organisation, &pattern, limits::MAX_STATUS_PAGES]).await?;
+    let pages = tx
+        .fetch_all(SELECT_PAGES, params![organisation, &pattern, limits::MAX_STATUS_PAGES])
+        .await?;
     let pages = pages.iter().map(STATUS_PAGES.read).collect::<Result<_, _>>()?;
 
     let limit = limits::MAX_SILENCES + limits::MAX_MAINTENANCE_WINDOWS;
-    let rows = tx.fetch_all(SELECT_SUPPRESSIONS, params![organisation, pattern, now, limit]).await?;
+    let rows =
+        tx.fetch_all(SELECT_SUPPRESSIONS, params![organisation, pattern, now, limit]).await?;
     Ok(Candidates {
         pages,
         suppressions: rows.iter().map(SILENCES.read).collect::<Result<_, _>>()?,
@@ -72,7 +75,9 @@ pub async fn load_dependencies(
     const SQL: &str =
         "SELECT open_spec FROM monitors WHERE organisation_id = $1 AND open_spec LIKE $2";
     let rows = tx.fetch_all(SQL, params![organisation, like_pattern("depends_on")]).await?;
-    rows.iter().map(|row| specs::redacted_from_row(row).map(|spec| (spec.name, spec.depends_on))).collect()
+    rows.iter()
+        .map(|row| specs::redacted_from_row(row).map(|spec| (spec.name, spec.depends_on)))
+        .collect()
 }
 
 /// Prevents the named monitors from being renamed or deleted until the transaction ends.

@@ -52,7 +52,10 @@ pub async fn insert(
 }
 
 /// Returns the sorted names of all regions that are not retired.
-pub async fn list_names(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<String>, StoreError> {
+pub async fn list_names(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+) -> Result<Vec<String>, StoreError> {
     const SQL: &str = "SELECT name FROM regions WHERE organisation_id = $1 AND retired_at IS NULL";
     let rows = tx.fetch_all(SQL, params![organisation]).await?;
     let mut names: Vec<String> =
@@ -149,11 +152,13 @@ pub async fn rename(
     new_name: &str,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const UPDATE_REGION: &str = "UPDATE regions SET name = $3 WHERE organisation_id = $1 AND id = $2";
+    const UPDATE_REGION: &str =
+        "UPDATE regions SET name = $3 WHERE organisation_id = $1 AND id = $2";
     const INSERT_FORMER_NAME: &str =
         "INSERT INTO former_region_names (organisation_id, region_id, name, until_at)
         VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
-    const UPDATE_SUBJECT_NAMES: &str = "UPDATE incidents SET subject_name = $3 WHERE organisation_id = $1
+    const UPDATE_SUBJECT_NAMES: &str =
+        "UPDATE incidents SET subject_name = $3 WHERE organisation_id = $1
         AND subject_kind IN ('region', 'latency') AND subject_id LIKE $2 || '%'
         AND resolved_at IS NULL";
     const UPDATE_INCIDENT_REGIONS: &str = "UPDATE incidents
@@ -162,8 +167,10 @@ pub async fn rename(
 
     tx.execute(UPDATE_REGION, params![organisation, region.id, new_name]).await?;
     tx.execute(INSERT_FORMER_NAME, params![organisation, region.id, &region.name, now]).await?;
-    tx.execute(UPDATE_SUBJECT_NAMES, params![organisation, region.id.to_string(), new_name]).await?;
-    let [old_json, new_json] = [&region.name, new_name].map(|name| format!("\"region\":\"{name}\""));
+    tx.execute(UPDATE_SUBJECT_NAMES, params![organisation, region.id.to_string(), new_name])
+        .await?;
+    let [old_json, new_json] =
+        [&region.name, new_name].map(|name| format!("\"region\":\"{name}\""));
     tx.execute(UPDATE_INCIDENT_REGIONS, params![organisation, old_json, new_json]).await.map(drop)
 }
 

@@ -106,7 +106,9 @@ pub async fn claim(
     const SQL: &str = "UPDATE report_mails SET next_at = $2, attempts = attempts + 1
         WHERE next_at <= $1 AND id = (SELECT id FROM report_mails WHERE next_at <= $1
             ORDER BY next_at, id LIMIT 1) RETURNING *";
-    let Some(row) = tx.fetch_optional(SQL, params![now, lease_until]).await? else { return Ok(None) };
+    let Some(row) = tx.fetch_optional(SQL, params![now, lease_until]).await? else {
+        return Ok(None);
+    };
     Ok(Some(from_row!(row => QueuedEmail {
         get: organisation_id, schedule_id, id, recipient, attempts;
         .. period: row.get("from_at")?..row.get("until_at")?
@@ -114,10 +116,16 @@ pub async fn claim(
 }
 
 /// Postpones a claimed email until `retry_at`, without counting a delivery attempt.
-pub async fn postpone(tx: &mut Tx, email: &QueuedEmail, retry_at: Timestamp) -> Result<(), StoreError> {
+pub async fn postpone(
+    tx: &mut Tx,
+    email: &QueuedEmail,
+    retry_at: Timestamp,
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE report_mails SET next_at = $4, attempts = attempts - 1
         WHERE organisation_id = $1 AND schedule_id = $2 AND id = $3";
-    tx.execute(SQL, params![email.organisation_id, email.schedule_id, email.id, retry_at]).await.map(drop)
+    tx.execute(SQL, params![email.organisation_id, email.schedule_id, email.id, retry_at])
+        .await
+        .map(drop)
 }
 
 /// Records the outcome of sending an email: either the send time, or the error and an optional
@@ -157,6 +165,7 @@ pub async fn latest_per_recipient(
 
     let rows = tx.fetch_all(SQL, params![organisation, schedule.id]).await?;
     let emails = rows.iter().map(parse_row).collect::<Result<Vec<_>, StoreError>>()?;
-    let latest_for = |recipient: &String| emails.iter().find(|email| email.recipient == *recipient).cloned();
+    let latest_for =
+        |recipient: &String| emails.iter().find(|email| email.recipient == *recipient).cloned();
     Ok(schedule.spec.to.iter().filter_map(latest_for).collect())
 }

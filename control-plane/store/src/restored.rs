@@ -95,13 +95,17 @@ pub async fn invalidate_stale_state(tx: &mut Tx, now: Timestamp) -> Result<(), S
         tx.execute(sql, params![now]).await?;
     }
 
-    const MARK_GATEWAYS_OFFLINE: &str = "UPDATE presence SET heard_at = $1 WHERE role = 'gateway' AND heard_at > $1";
-    tx.execute(MARK_GATEWAYS_OFFLINE, params![now - GATEWAY_TIMEOUT - TimeDelta::MILLISECOND]).await?;
+    const MARK_GATEWAYS_OFFLINE: &str =
+        "UPDATE presence SET heard_at = $1 WHERE role = 'gateway' AND heard_at > $1";
+    tx.execute(MARK_GATEWAYS_OFFLINE, params![now - GATEWAY_TIMEOUT - TimeDelta::MILLISECOND])
+        .await?;
 
     // The SSO provider may reject refresh tokens from the backup, so give users a day to sign in
     // again before revalidating.
-    const POSTPONE_REVALIDATION: &str = "UPDATE identities SET check_at = $1 WHERE check_at IS NOT NULL";
-    tx.execute(POSTPONE_REVALIDATION, params![now + crate::limits::SSO_REVALIDATION_INTERVAL]).await?;
+    const POSTPONE_REVALIDATION: &str =
+        "UPDATE identities SET check_at = $1 WHERE check_at IS NOT NULL";
+    tx.execute(POSTPONE_REVALIDATION, params![now + crate::limits::SSO_REVALIDATION_INTERVAL])
+        .await?;
 
     for sql in RESET_STATEMENTS {
         tx.execute(sql, params![]).await?;

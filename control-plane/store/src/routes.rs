@@ -34,7 +34,10 @@ pub const ROUTES: Table<StoredRoute> = Table {
 };
 
 /// Returns all of the organisation's notification routes, ordered by name.
-pub async fn list_all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Route>, StoreError> {
+pub async fn list_all(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<Route>, StoreError> {
     Ok(load_stored_routes(tx, organisation_id).await?.into_iter().map(|row| row.route).collect())
 }
 

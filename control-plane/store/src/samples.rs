@@ -1,7 +1,9 @@
 //! Samples an organisation's monitors when reading all of them would be too slow.
 
 use super::{StoreError, Tx, monitors};
-use crate::limits::{RECENT_FAILURE_SAMPLES, TARGET_SAMPLE_SIZE, SAMPLES_PER_AGENT, SAMPLING_THRESHOLD};
+use crate::limits::{
+    RECENT_FAILURE_SAMPLES, SAMPLES_PER_AGENT, SAMPLING_THRESHOLD, TARGET_SAMPLE_SIZE,
+};
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -80,10 +82,14 @@ pub async fn draw_targeted(
         ORDER BY id DESC LIMIT $2";
 
     let values = params![organisation_id, RECENT_FAILURE_SAMPLES];
-    let mut ids: Vec<MonitorId> = tx.fetch_as(SELECT_OPEN_INCIDENTS, values, |row| row.parse("subject_id")).await?;
+    let mut ids: Vec<MonitorId> =
+        tx.fetch_as(SELECT_OPEN_INCIDENTS, values, |row| row.parse("subject_id")).await?;
     for (sql, values) in [
         (SELECT_PER_AGENT, params![organisation_id, MonitorId::nil(), SAMPLES_PER_AGENT]),
-        (SELECT_RECENTLY_CONFIRMED, params![organisation_id, now - CONFIRMATION_LOOKBACK, RECENT_FAILURE_SAMPLES]),
+        (
+            SELECT_RECENTLY_CONFIRMED,
+            params![organisation_id, now - CONFIRMATION_LOOKBACK, RECENT_FAILURE_SAMPLES],
+        ),
     ] {
         ids.extend(tx.fetch_as(sql, values, |row| row.get::<MonitorId>("monitor_id")).await?);
     }

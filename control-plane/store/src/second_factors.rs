@@ -20,7 +20,8 @@ pub async fn set_secret(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET sealed_factor = $3, factor_step = NULL
         WHERE organisation_id = $1 AND id = $2";
-    let encrypted = keys.encrypt(factor_encryption_context(organisation, user).as_bytes(), factor.as_bytes());
+    let encrypted =
+        keys.encrypt(factor_encryption_context(organisation, user).as_bytes(), factor.as_bytes());
     tx.execute(SQL, params![organisation, user, encrypted]).await.map(drop)
 }
 

@@ -30,7 +30,8 @@ impl PackedDay {
 
 /// Inserts or replaces a day's segment and summary.
 pub async fn upsert(tx: &mut Tx, series: i64, packed: PackedDay) -> Result<(), StoreError> {
-    const UPSERT_SEGMENT: &str = "INSERT INTO segments (series, day, checks, body) VALUES ($1, $2, $3, $4)
+    const UPSERT_SEGMENT: &str =
+        "INSERT INTO segments (series, day, checks, body) VALUES ($1, $2, $3, $4)
         ON CONFLICT (series, day) DO UPDATE SET checks = excluded.checks, body = excluded.body";
     const UPSERT_SUMMARY: &str = "INSERT INTO summaries (series, day, body) VALUES ($1, $2, $3)
         ON CONFLICT (series, day) DO UPDATE SET body = excluded.body";
@@ -78,7 +79,9 @@ pub async fn load_range(
     const SQL: &str = "SELECT body FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day";
     let rows = tx.fetch_all(SQL, params![series, *days.start(), *days.end()]).await?;
-    rows.iter().map(|row| DaySegment::unpack(&row.get::<Vec<u8>>("body")?).map_err(body_column_error)).collect()
+    rows.iter()
+        .map(|row| DaySegment::unpack(&row.get::<Vec<u8>>("body")?).map_err(body_column_error))
+        .collect()
 }
 
 /// Returns the daily summaries in `days`, oldest first.

@@ -2,7 +2,7 @@
 //!
 //! Result rows refer to their series and agent by numeric ID.
 
-use super::{StoreError, Tx, fetch_json_rows, gathered, encode_json_uuid, encode_json_rows};
+use super::{StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, gathered};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Micros;
@@ -56,7 +56,8 @@ pub async fn find_id(
     monitor_id: MonitorId,
     region_id: RegionId,
 ) -> Result<Option<i64>, StoreError> {
-    let by_monitor = load_existing(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
+    let by_monitor =
+        load_existing(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
     Ok(by_monitor.get(&monitor_id).map(|series| series.id))
 }
 
@@ -124,7 +125,8 @@ async fn insert_missing(
         "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
         SELECT $1, l.id, $3, $4 FROM listed l WHERE TRUE ORDER BY l.id ON CONFLICT DO NOTHING");
     let now = tx.now().await?;
-    let rows = encode_json_rows(monitor_ids.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
+    let rows =
+        encode_json_rows(monitor_ids.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
     tx.execute(sql, params![organisation_id, rows, region_id, now]).await?;
 
     let insert_baselines = crate::among!(tx, "INSERT INTO bands (series) SELECT id FROM series

@@ -26,13 +26,15 @@ pub async fn measure(tx: &mut Tx, file: Option<&Path>) -> Result<DatabaseSize, S
     const SELECT_POSTGRES_SIZE: &str =
         "SELECT pg_database_size(current_database()) AS bytes, CAST(0 AS BIGINT) AS unused";
     // Measure a sample of the series and extrapolate from it.
-    const SELECT_GROWTH: &str = "SELECT CAST(COALESCE(SUM(LENGTH(g.body)), 0) AS BIGINT) AS results,
+    const SELECT_GROWTH: &str =
+        "SELECT CAST(COALESCE(SUM(LENGTH(g.body)), 0) AS BIGINT) AS results,
             CAST(COALESCE(SUM(LENGTH(u.body)), 0) AS BIGINT) AS summaries,
             COUNT(DISTINCT g.day) AS distinct_days
         FROM series s JOIN segments g ON g.series = s.id AND g.day BETWEEN $1 AND $2
             LEFT JOIN summaries u ON u.series = g.series AND u.day = g.day
         WHERE s.id % $3 = 0";
-    const SELECT_OLDEST_DAY: &str = "SELECT MIN(first) AS day FROM (SELECT (SELECT MIN(g.day) FROM segments g
+    const SELECT_OLDEST_DAY: &str =
+        "SELECT MIN(first) AS day FROM (SELECT (SELECT MIN(g.day) FROM segments g
             WHERE g.series = s.id) AS first FROM series s WHERE s.id % $1 = 0) AS firsts";
 
     let sql = match tx.dialect() {
@@ -47,7 +49,8 @@ pub async fn measure(tx: &mut Tx, file: Option<&Path>) -> Result<DatabaseSize, S
     let series_count: i64 = count.map_or(Ok(0), |row| row.get("n"))?;
     let stride = (series_count / SAMPLE_SIZE).max(1);
     let today = epoch_day(tx.now().await?.to_micros());
-    let row = tx.fetch_optional(SELECT_GROWTH, params![today - SAMPLE_DAYS, today - 1, stride]).await?;
+    let row =
+        tx.fetch_optional(SELECT_GROWTH, params![today - SAMPLE_DAYS, today - 1, stride]).await?;
     let row = row.ok_or(StoreError::Conflict)?;
     let days = row.get::<i64>("distinct_days")?.max(1) as f64;
     let bytes_per_day = |bytes: i64| bytes as f64 * stride as f64 / days;

@@ -67,7 +67,6 @@ pub async fn upsert(tx: &mut Tx, key: SlowDayKey, day: &SlowDay) -> Result<(), S
         VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (organisation_id, monitor_id, limit_ms, day)
         DO UPDATE SET checks = excluded.checks, timeline = excluded.timeline";
     let timeline = to_json_column("timeline", &day.timeline)?;
-    let values =
-        params![key.organisation, key.monitor, key.limit, day.day, day.checks, timeline];
+    let values = params![key.organisation, key.monitor, key.limit, day.day, day.checks, timeline];
     tx.execute(SQL, values).await.map(drop)
 }

@@ -1,6 +1,6 @@
 //! Tracks which configuration source owns each resource that is managed as code.
 
-use super::{Column, StoreError, Tx, Value, to_json_column, encode_json_uuid, encode_json_rows};
+use super::{Column, StoreError, Tx, Value, encode_json_rows, encode_json_uuid, to_json_column};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{Id, OrganisationId};
 use hyperverge_control_core::time::Timestamp;

@@ -1,7 +1,7 @@
 //! Database support for OpenTelemetry: resource names and the trace context of incident events.
 
 use super::incidents::EventKey;
-use super::{StoreError, Tx, encode_json_uuid, encode_json_rows};
+use super::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use serde_json::json;

@@ -32,7 +32,9 @@ pub(super) async fn encode(
     let redacted = super::to_json_column("open_spec", &redacted_spec)?;
 
     let encrypt_if_secret = |full_spec: &MonitorSpec| {
-        let json = (*full_spec != redacted_spec).then(|| super::to_json_column("sealed_spec", full_spec)).transpose()?;
+        let json = (*full_spec != redacted_spec)
+            .then(|| super::to_json_column("sealed_spec", full_spec))
+            .transpose()?;
         Ok::<_, StoreError>(json.map(|json| encrypt(keys, organisation, monitor, &json)))
     };
     let encrypted = encrypt_if_secret(spec)?;
@@ -47,7 +49,12 @@ pub(super) async fn encode(
 }
 
 /// Encrypts a specification's JSON, binding it to the monitor.
-pub fn encrypt(keys: &Keys, organisation: OrganisationId, monitor: MonitorId, json: &str) -> Vec<u8> {
+pub fn encrypt(
+    keys: &Keys,
+    organisation: OrganisationId,
+    monitor: MonitorId,
+    json: &str,
+) -> Vec<u8> {
     keys.encrypt(spec_encryption_context(organisation, monitor).as_bytes(), json.as_bytes())
 }
 

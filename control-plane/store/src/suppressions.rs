@@ -3,7 +3,7 @@
 //! Expired rows are kept for as long as the results that they covered, because [`list_historical`]
 //! needs them.
 
-use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column, monitor_names};
+use super::{Record, Row, StoreError, Table, Tx, Value, monitor_names, to_json_column};
 use crate::limits;
 use crate::params;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, SuppressionId, UserId};
@@ -146,7 +146,8 @@ pub async fn list_historical(
     let instant = at..at + TimeDelta::MILLISECOND;
     let mut suppressions = Vec::new();
     for mut row in active_rows(tx, organisation, &instant).await? {
-        if let Some((_, past_matchers)) = row.name_changes.periods(&row.suppression.matchers, &instant).pop()
+        if let Some((_, past_matchers)) =
+            row.name_changes.periods(&row.suppression.matchers, &instant).pop()
         {
             row.suppression.matchers = past_matchers;
         }
@@ -175,7 +176,8 @@ pub async fn incident_silence_periods(
         WHERE organisation_id = $1 AND incident_id IS NOT NULL AND starts_at < $3 AND ends_at > $2
         ORDER BY starts_at, id LIMIT $4";
 
-    let values = params![organisation, range.start, range.end, limits::MAX_PAST_MAINTENANCE_WINDOWS];
+    let values =
+        params![organisation, range.start, range.end, limits::MAX_PAST_MAINTENANCE_WINDOWS];
     let mut periods: BTreeMap<IncidentId, Vec<Range<Timestamp>>> = BTreeMap::new();
     for row in &tx.fetch_all(SQL, values).await? {
         let time = row.get("starts_at")?..row.get("ends_at")?;
@@ -219,19 +221,28 @@ async fn load_matching_periods(
     monitors: Vec<MonitorId>,
     range: &Range<Timestamp>,
 ) -> Result<BTreeMap<MonitorId, Vec<Range<Timestamp>>>, StoreError> {
-    let values = params![organisation, range.start, range.end, limits::MAX_PAST_MAINTENANCE_WINDOWS];
+    let values =
+        params![organisation, range.start, range.end, limits::MAX_PAST_MAINTENANCE_WINDOWS];
     let mut coverage = Vec::new();
     for row in &tx.fetch_all(sql, values).await? {
         let stored = read(row)?;
         let matchers = &stored.suppression.matchers;
-        coverage.extend(Coverage::from_suppression(matchers, &stored.name_changes, &stored.occurrences(range), range));
+        coverage.extend(Coverage::from_suppression(
+            matchers,
+            &stored.name_changes,
+            &stored.occurrences(range),
+            range,
+        ));
     }
 
     if coverage.is_empty() {
         return Ok(BTreeMap::new());
     }
     let identities = monitor_names::load_history(tx, organisation, monitors, range).await?;
-    Ok(identities.iter().map(|(id, identities)| (*id, covered_periods(&coverage, identities))).collect())
+    Ok(identities
+        .iter()
+        .map(|(id, identities)| (*id, covered_periods(&coverage, identities)))
+        .collect())
 }
 
 fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
@@ -280,7 +291,8 @@ impl Record for StoredSuppression {
         let Suppression { id, kind, text, matchers, incident_id, starts_at, ends_at } =
             &self.suppression;
         let matchers = to_json_column("matchers", matchers)?;
-        let repeats = self.repeats.as_ref().map(|rule| to_json_column("repeats", rule)).transpose()?;
+        let repeats =
+            self.repeats.as_ref().map(|rule| to_json_column("repeats", rule)).transpose()?;
         let first_ends_at = self.repeats.as_ref().map(|_| *ends_at);
 
         Ok(params![

@@ -88,14 +88,19 @@ pub async fn load_agent_regions(
     let mut states =
         rows.into_iter().map(|(monitor, region, row)| ((monitor, region), row)).collect();
     let successes = load_confirmation_successes(tx, organisation_id).await?;
-    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| agent_region_from_row(row, &mut states, &successes))
-        .await
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| {
+        agent_region_from_row(row, &mut states, &successes)
+    })
+    .await
 }
 
 /// Time of the latest successful confirmation check, keyed by monitor, region, revision and agent.
 type ConfirmationSuccesses = BTreeMap<(MonitorId, RegionId, i64, String), Timestamp>;
 
-async fn load_confirmation_successes(tx: &mut Tx, organisation_id: OrganisationId) -> Result<ConfirmationSuccesses, StoreError> {
+async fn load_confirmation_successes(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<ConfirmationSuccesses, StoreError> {
     const SQL: &str = "SELECT b.monitor_id, o.region_id, b.revision, o.agent_id,
             MAX(b.asked_at) AS at
         FROM bursts b JOIN burst_orders o
@@ -127,7 +132,9 @@ fn agent_region_from_row(
     Ok(AssignmentState {
         monitor_id,
         region_id,
-        confirmed_healthy_at: successes.get(&(monitor_id, region_id, revision, agent_id.clone())).copied(),
+        confirmed_healthy_at: successes
+            .get(&(monitor_id, region_id, revision, agent_id.clone()))
+            .copied(),
         agent_id,
         assignment: RegionAssignment {
             revision,
@@ -163,6 +170,7 @@ pub async fn needs_trust_evaluation(
                     AND r.organisation_id = $1 AND r.streak_began IS NOT NULL AND r.failures > 0
                 GROUP BY a.agent_id HAVING COUNT(*) >= $3)";
 
-    let values = params![organisation_id, cause, min_failing, crate::limits::MASS_FAILURE_THRESHOLD];
+    let values =
+        params![organisation_id, cause, min_failing, crate::limits::MASS_FAILURE_THRESHOLD];
     Ok(tx.fetch_optional(SQL, values).await?.is_some())
 }

@@ -92,7 +92,8 @@ pub async fn lock_by_secret(
     secret_hash: Vec<u8>,
 ) -> Result<Option<LockedToken>, StoreError> {
     const SELECT: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1";
-    const SELECT_FOR_UPDATE: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1 FOR UPDATE";
+    const SELECT_FOR_UPDATE: &str =
+        "SELECT * FROM enrollment_tokens WHERE secret_hash = $1 FOR UPDATE";
     let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     let Some(row) = tx.fetch_optional(sql, params![secret_hash]).await? else { return Ok(None) };
     Ok(Some(from_row!(row => LockedToken {
@@ -109,7 +110,8 @@ pub async fn record_use(
     agent_id: &str,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const UPDATE_TOKEN: &str = "UPDATE enrollment_tokens SET used = used + 1, used_at = $4, used_by = $3
+    const UPDATE_TOKEN: &str =
+        "UPDATE enrollment_tokens SET used = used + 1, used_at = $4, used_by = $3
         WHERE organisation_id = $1 AND id = $2";
     const UPDATE_AGENT: &str = "UPDATE agents SET token_id = $2, is_ephemeral = $4
         WHERE organisation_id = $1 AND id = $3";

@@ -1,7 +1,9 @@
 //! Storage for verdict changes, from which uptime is calculated.
 
 use super::history::{MonitorSpan, spans_to_json};
-use super::{Dialect, StoreError, Tx, fetch_json_rows, gathered, encode_json_uuid, encode_json_rows};
+use super::{
+    Dialect, StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, gathered,
+};
 use crate::params;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -115,7 +117,9 @@ pub async fn replace(
         SELECT $1, l.id, l.since, l.verdict FROM listed l");
 
     let spans: Vec<MonitorSpan> = replacements.iter().map(|(span, _)| *span).collect();
-    let rows = encode_json_rows(replacements.iter().flat_map(|(span, changes)| changes_to_json(span.monitor_id, changes)));
+    let rows = encode_json_rows(
+        replacements.iter().flat_map(|(span, changes)| changes_to_json(span.monitor_id, changes)),
+    );
     tx.execute(delete, params![organisation_id, spans_to_json(&spans)]).await?;
     tx.execute(insert, params![organisation_id, rows]).await.map(drop)
 }

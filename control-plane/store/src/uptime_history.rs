@@ -29,7 +29,9 @@ pub async fn load(
             completeness.remove(&id).unwrap_or_default().timeline(&changes);
     }
 
-    for (id, windows) in suppressions::maintenance_periods(tx, organisation, ids.to_vec(), range).await? {
+    for (id, windows) in
+        suppressions::maintenance_periods(tx, organisation, ids.to_vec(), range).await?
+    {
         histories.entry(id).or_default().maintenance = windows;
     }
 
@@ -55,7 +57,9 @@ pub async fn load(
         }
     }
 
-    histories.values_mut().for_each(|history| history.corrections.sort_by_key(|entry| entry.time.start));
+    histories
+        .values_mut()
+        .for_each(|history| history.corrections.sort_by_key(|entry| entry.time.start));
     Ok(histories)
 }
 
@@ -80,7 +84,9 @@ pub async fn load_known_monitors(
         let ids = batch.iter().map(|monitor| monitor.id).collect();
         let mut identities =
             monitor_names::load_history(tx, organisation, ids, &(since..Timestamp::MAX)).await?;
-        batch.iter_mut().for_each(|monitor| monitor.identities = identities.remove(&monitor.id).unwrap_or_default());
+        batch.iter_mut().for_each(|monitor| {
+            monitor.identities = identities.remove(&monitor.id).unwrap_or_default()
+        });
     }
     Ok(monitors)
 }
@@ -128,11 +134,14 @@ pub async fn outage_incidents(
     for row in &tx.fetch_all(sql, params![organisation, range.start, range.end, subjects]).await? {
         let time = row.get("started_at")?
             ..row.get::<Option<Timestamp>>("ended_at")?.unwrap_or(Timestamp::MAX);
-        let is_unrecovered = incidents::details_from_row(row)?.end.is_some_and(|end| end.reason.is_some());
-        by_monitor.entry(row.parse("subject_id")?).or_default().push(from_row!(row => OutageIncident {
-            get: id, acknowledged_at, cause, is_notified, is_open;
-            .. time: time, is_unrecovered: is_unrecovered
-        }));
+        let is_unrecovered =
+            incidents::details_from_row(row)?.end.is_some_and(|end| end.reason.is_some());
+        by_monitor.entry(row.parse("subject_id")?).or_default().push(
+            from_row!(row => OutageIncident {
+                get: id, acknowledged_at, cause, is_notified, is_open;
+                .. time: time, is_unrecovered: is_unrecovered
+            }),
+        );
     }
     Ok(by_monitor)
 }

@@ -62,7 +62,10 @@ pub async fn active_role(
 ) -> Result<Option<Role>, StoreError> {
     const SQL: &str =
         "SELECT role FROM users WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NULL";
-    tx.fetch_optional(SQL, params![organisation, id]).await?.map(|row| row.parse("role")).transpose()
+    tx.fetch_optional(SQL, params![organisation, id])
+        .await?
+        .map(|row| row.parse("role"))
+        .transpose()
 }
 
 /// Returns display names for the given user, API token or channel IDs, omitting any that no longer

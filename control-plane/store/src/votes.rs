@@ -1,7 +1,7 @@
 //! Stores the facts that decide whether a region may vote: whether it has been able to check the
 //! target, and whether its agents are revoked.
 
-use super::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::VoteEligibility;
 use hyperverge_control_core::history::{RegionAbility, Revocation};
@@ -37,7 +37,9 @@ pub async fn record_eligibility(
     let rows = first_checks.iter().map(|((monitor_id, revision), first_check_at)| {
         json!({ "monitor_id": encode_json_uuid(*monitor_id), "revision": revision, "able_at": first_check_at })
     });
-    tx.execute(sql, params![organisation_id, region_id, agent_id, encode_json_rows(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, region_id, agent_id, encode_json_rows(rows)])
+        .await
+        .map(drop)
 }
 
 /// Returns each region's eligibility to vote on a monitor's current target, keyed by
@@ -122,7 +124,11 @@ pub async fn list_revocations(
         let until = row.get("until_at")?;
         Ok(Revocation { region_id: row.get("region_id")?, from, until })
     };
-    tx.fetch_all(SQL, params![organisation_id, since, MAX_HISTORY_ROWS]).await?.iter().map(parse_row).collect()
+    tx.fetch_all(SQL, params![organisation_id, since, MAX_HISTORY_ROWS])
+        .await?
+        .iter()
+        .map(parse_row)
+        .collect()
 }
 
 /// Returns the regions whose agents are all revoked.

@@ -19,7 +19,8 @@ async fn sqlite_does_not_create_temporary_files() {
     tx.execute(update, params![]).await.unwrap();
 
     let descriptors = std::fs::read_dir("/proc/self/fd").unwrap();
-    let open_files: Vec<_> = descriptors.filter_map(|file| std::fs::read_link(file.ok()?.path()).ok()).collect();
+    let open_files: Vec<_> =
+        descriptors.filter_map(|file| std::fs::read_link(file.ok()?.path()).ok()).collect();
     let temporary = open_files.iter().find(|file| file.to_string_lossy().contains("etilqs_"));
     assert_eq!(temporary, None);
     tx.commit().await.unwrap();

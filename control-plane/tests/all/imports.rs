@@ -36,7 +36,10 @@ async fn converted_uploads_can_be_applied() {
     let openapi = "{openapi: 3.0.0, servers: [{url: 'https://a.example'}], paths: {/x: {get: {responses: {}}}}}";
     for body in [
         upload_request("uptime-kuma", sqlite_file_bytes(kuma).await),
-        upload_request("uptime-kuma", r#"[{"name": "a", "type": "http", "url": "https://a.example/x"}]"#),
+        upload_request(
+            "uptime-kuma",
+            r#"[{"name": "a", "type": "http", "url": "https://a.example/x"}]"#,
+        ),
         upload_request("gatus", "endpoints: [{name: b, url: 'https://a.example/x'}]"),
         upload_request("openstatus", "c: {kind: http, request: {url: 'https://a.example/x'}}"),
         upload_request("openapi", openapi),
@@ -44,7 +47,8 @@ async fn converted_uploads_can_be_applied() {
         let result = app.post(IMPORTS_PATH, &owner, body).await.assert_status(200).json();
         assert_eq!(result["resources"][0]["target"], "https://a.example/x", "{result}");
         let apply_request = json!({ "source": "import", "resources": result["resources"] });
-        let applied = app.post("/api/v1/apply", &owner, apply_request).await.assert_status(200).json();
+        let applied =
+            app.post("/api/v1/apply", &owner, apply_request).await.assert_status(200).json();
         assert_eq!(applied["items"][0]["action"], "created", "{applied}");
     }
 }
@@ -53,9 +57,11 @@ async fn converted_uploads_can_be_applied() {
 async fn import_ignores_server_files_and_environment() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
-    let convert =
-        async |body: &Value| app.post(IMPORTS_PATH, &owner, body.clone()).await.assert_status(200).json();
-    let mut body = upload_request("gatus", "endpoints: [{name: a, url: 'https://a.example/${PATH}'}]");
+    let convert = async |body: &Value| {
+        app.post(IMPORTS_PATH, &owner, body.clone()).await.assert_status(200).json()
+    };
+    let mut body =
+        upload_request("gatus", "endpoints: [{name: a, url: 'https://a.example/${PATH}'}]");
     assert_eq!(convert(&body).await["variables"], json!(["PATH"]));
     body["variables"] = json!({ "PATH": "cart" });
     assert_eq!(convert(&body).await["resources"][0]["target"], "https://a.example/cart");
@@ -93,8 +99,14 @@ async fn malformed_and_oversized_files_are_rejected() {
         upload_request("gatus", format!("[{}0]", "0,".repeat(500_000))),
         upload_request("openapi", "{}"),
         upload_request("uptime-kuma", "SQLite format 3"),
-        upload_request("uptime-kuma", sqlite_file_bytes("CREATE VIEW monitor AS SELECT 1 id").await),
-        upload_request("uptime-kuma", sqlite_file_bytes("CREATE TABLE monitor (id, name AS (id + 1))").await),
+        upload_request(
+            "uptime-kuma",
+            sqlite_file_bytes("CREATE VIEW monitor AS SELECT 1 id").await,
+        ),
+        upload_request(
+            "uptime-kuma",
+            sqlite_file_bytes("CREATE TABLE monitor (id, name AS (id + 1))").await,
+        ),
     ] {
         app.post(IMPORTS_PATH, &owner, body).await.assert_status(422).assert_field_error("files");
     }

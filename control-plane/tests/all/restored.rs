@@ -47,7 +47,8 @@ async fn pending_alert_is_resent_only_if_still_failing() {
         fixture.set_failing_regions(&[unqueued], &[0, 1]).await;
 
         let cleanup = simulate_restore(&fixture).await;
-        let unsent_subjects: Vec<_> = cleanup.unsent.iter().map(|notification| notification.subject.as_str()).collect();
+        let unsent_subjects: Vec<_> =
+            cleanup.unsent.iter().map(|notification| notification.subject.as_str()).collect();
         assert_eq!((cleanup.unsent_count, unsent_subjects), (2, vec!["sent", "soon"]));
         assert_eq!(cleanup.unsent[0].destination, Some(("hook".into(), String::new())));
         assert_eq!(cleanup.unsent[1].destination, None);
@@ -60,7 +61,8 @@ async fn pending_alert_is_resent_only_if_still_failing() {
         run_correlator_rounds(&mut fixture).await;
         assert_eq!(pending_notifications(&fixture).await, [(Opened, "soon".to_owned())]);
         let mut tx = fixture.begin().await;
-        let dead = deliveries::list_dead_letters(&mut tx, fixture.organisation(), None, 9).await.unwrap();
+        let dead =
+            deliveries::list_dead_letters(&mut tx, fixture.organisation(), None, 9).await.unwrap();
         assert_eq!(dead.len(), 1);
         let error = dead[0].last_error.as_deref().unwrap();
         assert!(error.starts_with("not sent: it waited in a backup"), "{error}");

@@ -40,8 +40,8 @@ fn commented_settings_match_defaults() {
 
 #[test]
 fn released_configs_match_current_defaults() {
-    let mut released =
-        RELEASED_CONFIGS.map(|file| layered::<Settings>(Some(&uncomment_all_settings(file)), &[]).unwrap());
+    let mut released = RELEASED_CONFIGS
+        .map(|file| layered::<Settings>(Some(&uncomment_all_settings(file)), &[]).unwrap());
     // The default retention is longer than in format 1, where results took 60 times more space.
     assert_eq!(released[0].retention.results_days, 30);
     released[0].retention = Settings::default().retention;

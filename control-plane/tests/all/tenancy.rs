@@ -4,7 +4,7 @@
 //! request for another organisation's resource returns anything but HTTP 404, or if a list includes
 //! another organisation's resources.
 
-use crate::support::operations::{TenancyFixture, signs_caller_out, route_cases, unique_name};
+use crate::support::operations::{TenancyFixture, route_cases, signs_caller_out, unique_name};
 use http::Method;
 use hyperverge_control_api as api;
 use hyperverge_control_core::people::Role;
@@ -26,7 +26,8 @@ async fn every_route_enforces_roles_and_tenant_isolation() {
         assert_eq!(response.status, 401, "{name}, anonymous: {response:?}");
         let path = case.path.replace("{id}", &unique_name("x")).replace("{email}", "a@example.com");
         for (token, token_state) in fixture.invalid_tokens.iter().zip(["revoked", "expired"]) {
-            let response = fixture.app.request(case.method.clone(), &path, token, (case.body)()).await;
+            let response =
+                fixture.app.request(case.method.clone(), &path, token, (case.body)()).await;
             assert_eq!(response.status, 401, "{name}, {token_state} API token: {response:?}");
         }
 
@@ -39,7 +40,10 @@ async fn every_route_enforces_roles_and_tenant_isolation() {
                 _ => case.status,
             };
             assert_eq!(response.status, expected, "{name}, stranger: {response:?}");
-            assert!(resource_id.is_empty() || !response.text.contains(&resource_id), "{name}: {response:?}");
+            assert!(
+                resource_id.is_empty() || !response.text.contains(&resource_id),
+                "{name}: {response:?}"
+            );
         }
 
         let callers = [
@@ -74,6 +78,7 @@ fn every_route_has_test_case() {
         route_cases().iter().map(|row| format!("{} {}", row.method, row.path)).collect();
     let missing: Vec<_> = routes.difference(&covered).collect();
     assert!(missing.is_empty(), "routes without a row: {missing:?}");
-    let stale: Vec<_> = covered.difference(&routes).filter(|row| row.contains("/api/v1/")).collect();
+    let stale: Vec<_> =
+        covered.difference(&routes).filter(|row| row.contains("/api/v1/")).collect();
     assert!(stale.is_empty(), "rows without a route: {stale:?}");
 }

@@ -1,7 +1,7 @@
 //! A minimal blocking HTTP client that sends one request per connection and allows arbitrary
 //! headers.
 
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use serde_json::{Value, json};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -105,12 +105,16 @@ pub(crate) struct TestSite {
 
 impl TestSite {
     pub(crate) fn new() -> Self {
-        Self { installation: TestInstallation::new(), smtp_listener: TcpListener::bind("127.0.0.1:0").unwrap() }
+        Self {
+            installation: TestInstallation::new(),
+            smtp_listener: TcpListener::bind("127.0.0.1:0").unwrap(),
+        }
     }
 
     /// Builds the `serve` command with the given `key=value` settings.
     pub(crate) fn command(&self, settings: &[&str]) -> std::process::Command {
-        let smtp_setting = format!("mail.smtp_url=smtp://{}", self.smtp_listener.local_addr().unwrap());
+        let smtp_setting =
+            format!("mail.smtp_url=smtp://{}", self.smtp_listener.local_addr().unwrap());
         let mut command = self.installation.command(&["serve", "--set", &smtp_setting]);
         command.args(settings.iter().flat_map(|setting| ["--set", setting]));
         command

@@ -1,7 +1,7 @@
 //! Helpers for tests of backups and key rotation.
 
 use crate::support::program::{Output, TestInstallation};
-use hyperverge_control_base::keys::{self, OnMissingKey, Keys};
+use hyperverge_control_base::keys::{self, Keys, OnMissingKey};
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_plane::startup::known_keys;
 use hyperverge_control_store::{Store, params};

@@ -8,7 +8,7 @@ use hyperverge_control_core::status_page::SubscriberKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_control_store::{params, status_pages};
-use hyperverge_test_fixtures::app::{TestResponse, TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp, TestResponse};
 use hyperverge_test_fixtures::seed::insert_dead_letter;
 use hyperverge_test_fixtures::seed::insert_enrolled_agent;
 use hyperverge_test_fixtures::seed::insert_incident_group;
@@ -30,7 +30,13 @@ pub(crate) struct RouteCase {
     pub(crate) status: u16,
 }
 
-fn case(method: Method, path: &'static str, min_role: Role, body: fn() -> Value, status: u16) -> RouteCase {
+fn case(
+    method: Method,
+    path: &'static str,
+    min_role: Role,
+    body: fn() -> Value,
+    status: u16,
+) -> RouteCase {
     RouteCase { method, path, min_role: Some(min_role), body, status }
 }
 
@@ -109,8 +115,7 @@ fn login_body() -> Value {
 }
 
 pub(crate) fn route_cases() -> Vec<RouteCase> {
-    let parts =
-        [setup_cases(), incident_cases(), user_cases(), resource_cases(), report_cases()];
+    let parts = [setup_cases(), incident_cases(), user_cases(), resource_cases(), report_cases()];
     parts.into_iter().flatten().collect()
 }
 
@@ -124,7 +129,13 @@ fn setup_cases() -> Vec<RouteCase> {
         case(get.clone(), "/api/v1/regions", Viewer, no_body, 200),
         case(post.clone(), "/api/v1/regions", Admin, || json!({ "name": unique_name("r") }), 201),
         case(Method::DELETE, "/api/v1/regions/{id}", Admin, no_body, 204),
-        case(Method::PATCH, "/api/v1/regions/{id}", Admin, || json!({ "name": unique_name("r") }), 200),
+        case(
+            Method::PATCH,
+            "/api/v1/regions/{id}",
+            Admin,
+            || json!({ "name": unique_name("r") }),
+            200,
+        ),
         case(get.clone(), "/api/v1/agents", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/agents/versions", Viewer, no_body, 200),
         case(post.clone(), "/api/v1/agents/{id}/drain", Admin, no_body, 200),
@@ -323,7 +334,12 @@ fn resource_cases() -> Vec<RouteCase> {
     }
     for path in ["/api/v1/auth/register", "/auth/register"] {
         // Only check that no token is required. Registration itself is tested separately.
-        cases.push(public_case(post.clone(), path, || json!({ "email": "x", "password": "x" }), 422));
+        cases.push(public_case(
+            post.clone(),
+            path,
+            || json!({ "email": "x", "password": "x" }),
+            422,
+        ));
     }
     for path in ["/api/v1/auth/refresh", "/auth/refresh"] {
         cases.push(public_case(post.clone(), path, || json!({ "refresh_token": "x" }), 401));
@@ -337,7 +353,8 @@ fn user_cases() -> Vec<RouteCase> {
     let post = Method::POST;
     let with_password = || json!({ "password": PASSWORD });
     let token_body = || json!({ "token": "x", "password": PASSWORD });
-    let invitation_body = || json!({ "email": format!("{}@example.com", unique_name("u")), "role": "viewer" });
+    let invitation_body =
+        || json!({ "email": format!("{}@example.com", unique_name("u")), "role": "viewer" });
     vec![
         public_case(post.clone(), "/api/v1/auth/invitation", || json!({ "token": "x" }), 410),
         public_case(post.clone(), "/api/v1/auth/join", token_body, 410),
@@ -426,7 +443,8 @@ pub(crate) fn signs_caller_out(case: &RouteCase) -> bool {
 
 async fn create_invalid_tokens(app: &TestApp, admin: &str) -> [String; 2] {
     let create_token = async || {
-        let created = app.post("/api/v1/api-tokens", admin, api_token_body()).await.assert_status(201).json();
+        let created =
+            app.post("/api/v1/api-tokens", admin, api_token_body()).await.assert_status(201).json();
         (created["id"].as_str().unwrap().to_owned(), created["token"].as_str().unwrap().to_owned())
     };
     let revoked = create_token().await;
@@ -488,7 +506,9 @@ impl TenancyFixture {
         let (path, body) = match resource {
             "monitors" => ("/api/v1/monitors", monitor_body()),
             "regions" => ("/api/v1/regions", json!({ "name": unique_name("r") })),
-            "enrollment-tokens" => ("/api/v1/enrollment-tokens", json!({ "region": unique_name("r") })),
+            "enrollment-tokens" => {
+                ("/api/v1/enrollment-tokens", json!({ "region": unique_name("r") }))
+            }
             "channels" => ("/api/v1/channels", channel_body()),
             "routes" => ("/api/v1/routes", route_body()),
             "objectives" => ("/api/v1/objectives", objective_body()),
@@ -500,7 +520,8 @@ impl TenancyFixture {
             "status-pages" => ("/api/v1/status-pages", status_page_body()),
             "status-posts" => ("/api/v1/status-posts", status_post_body()),
             "dead-letters" => {
-                let created = self.app.post("/api/v1/channels", &self.admin, channel_body()).await.json();
+                let created =
+                    self.app.post("/api/v1/channels", &self.admin, channel_body()).await.json();
                 let channel = created["id"].as_str().unwrap();
                 return insert_dead_letter(&self.app, self.organisation, channel).await.to_string();
             }
@@ -518,13 +539,23 @@ impl TenancyFixture {
             "people" => {
                 return self.app.create_user(self.organisation, Role::Viewer).await.0.to_string();
             }
-            "incidents" => return insert_open_incident(&self.app, self.organisation, &unique_name("m")).await.0,
-            "groups" => {
-                let (incident, _) = insert_open_incident(&self.app, self.organisation, &unique_name("m")).await;
-                let members = [incident.parse().unwrap()];
-                return insert_incident_group(&self.app, self.organisation, &members).await.to_string();
+            "incidents" => {
+                return insert_open_incident(&self.app, self.organisation, &unique_name("m"))
+                    .await
+                    .0;
             }
-            "agents" => return insert_enrolled_agent(&self.app, self.organisation, &unique_name("r")).await,
+            "groups" => {
+                let (incident, _) =
+                    insert_open_incident(&self.app, self.organisation, &unique_name("m")).await;
+                let members = [incident.parse().unwrap()];
+                return insert_incident_group(&self.app, self.organisation, &members)
+                    .await
+                    .to_string();
+            }
+            "agents" => {
+                return insert_enrolled_agent(&self.app, self.organisation, &unique_name("r"))
+                    .await;
+            }
             _ => return String::new(),
         };
         let created = self.app.post(path, &self.admin, body).await.assert_status(201).json();

@@ -1,6 +1,6 @@
 //! Helpers for tests of the API's rate limit.
 
-use crate::support::client::{RawResponse, Client};
+use crate::support::client::{Client, RawResponse};
 use serde_json::json;
 
 /// Settings that allow each client a burst of ten requests, followed by one request per second.

@@ -9,8 +9,10 @@ use std::process::Command;
 fn run_in_shell(command: &str, password: &str) {
     let with_postgres = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
     let script = format!("PATH=\"$(\"$0\" --find):$PATH\"; {command}");
-    let output =
-        Command::new("bash").args(["-ec", &script, with_postgres]).env("PGPASSWORD", password).output();
+    let output = Command::new("bash")
+        .args(["-ec", &script, with_postgres])
+        .env("PGPASSWORD", password)
+        .output();
     let output = output.unwrap();
     assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
 }
@@ -48,7 +50,10 @@ async fn printed_postgres_commands_dump_and_restore_database() {
     run_in_shell(extract_command(&stderr), &password);
     let restored = destination.run(&restore, &database, "");
     assert_eq!(restored.code, Some(0), "{restored:?}");
-    assert_eq!(destination.read_key("wrapping.key").trim(), installation.read_key("wrapping.key").trim());
+    assert_eq!(
+        destination.read_key("wrapping.key").trim(),
+        installation.read_key("wrapping.key").trim()
+    );
     assert_eq!(query_count(&new, "SELECT COUNT(*) AS n FROM organisations").await, 1);
     let stderr = destination.run_err(&["restore", &file], &[PASSPHRASE_ENV]);
     assert!(stderr.contains("belongs to a PostgreSQL database"), "{stderr}");

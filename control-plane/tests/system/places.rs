@@ -7,9 +7,19 @@ const MAX_DEPTH: usize = 8;
 
 /// Collects a JSON pointer to every field that `schema` allows, including one element of each array
 /// and map.
-pub(crate) fn collect_field_pointers(schema: &Value, document: &Value, pointer: String, pointers: &mut Vec<String>) {
+pub(crate) fn collect_field_pointers(
+    schema: &Value,
+    document: &Value,
+    pointer: String,
+    pointers: &mut Vec<String>,
+) {
     if let Some(name) = schema["$ref"].as_str() {
-        return collect_field_pointers(document.pointer(&name[1..]).unwrap(), document, pointer, pointers);
+        return collect_field_pointers(
+            document.pointer(&name[1..]).unwrap(),
+            document,
+            pointer,
+            pointers,
+        );
     }
     if pointer.split('/').count() > MAX_DEPTH {
         return;

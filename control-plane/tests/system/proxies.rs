@@ -84,7 +84,8 @@ fn nginx_example_hides_metrics_and_allows_large_bodies() {
 fn caddy_example_hides_metrics_and_allows_large_bodies() {
     assert_proxy_behaviour(|dir, address, upstream| {
         let site = format!("http://:{}", address.port());
-        let site = example_config("reverse_proxy", upstream).replace("hyperverge.example.com", &site);
+        let site =
+            example_config("reverse_proxy", upstream).replace("hyperverge.example.com", &site);
         let config = format!("{{\nadmin off\nauto_https off\ndefault_bind 127.0.0.1\n}}\n{site}");
         std::fs::write(dir.join("Caddyfile"), config).unwrap();
         let mut caddy = Command::new("caddy");

@@ -5,7 +5,7 @@
 //! automatically.
 
 use crate::places::{collect_field_pointers, with_value_at};
-use crate::support::operations::{RouteCase, TenancyFixture, signs_caller_out, route_cases};
+use crate::support::operations::{RouteCase, TenancyFixture, route_cases, signs_caller_out};
 use axum::body::Body;
 use http::header::{AUTHORIZATION, CONTENT_TYPE, IF_MATCH};
 use http::{Method, Request};
@@ -142,13 +142,24 @@ impl LeakDetector {
         }
     }
 
-    async fn check_body_fields(&self, case: &RouteCase, path: &str, schema: &Value, document: &Value) {
+    async fn check_body_fields(
+        &self,
+        case: &RouteCase,
+        path: &str,
+        schema: &Value,
+        document: &Value,
+    ) {
         let base = (case.body)();
         let mut pointers = Vec::new();
         collect_field_pointers(schema, document, String::new(), &mut pointers);
         for pointer in pointers {
             for value in self.invalid_values() {
-                self.send(&case.method, path, with_value_at(base.clone(), &pointer, value).to_string()).await;
+                self.send(
+                    &case.method,
+                    path,
+                    with_value_at(base.clone(), &pointer, value).to_string(),
+                )
+                .await;
             }
         }
 
@@ -193,7 +204,10 @@ async fn header_values_are_not_echoed_or_logged() {
     let secret = TOKEN_LIKE_SECRET;
     let detector = LeakDetector::new(secret).await;
     let _guard = detector.log.start();
-    let path = format!("/api/v1/monitors/{}", detector.fixture.create_resource("/api/v1/monitors/{id}").await);
+    let path = format!(
+        "/api/v1/monitors/{}",
+        detector.fixture.create_resource("/api/v1/monitors/{id}").await
+    );
     let bearer = format!("Bearer {}", detector.fixture.admin);
     for (name, value, status) in [
         (AUTHORIZATION, secret, 401),

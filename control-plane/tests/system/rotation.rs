@@ -2,7 +2,7 @@
 
 use crate::support::program::TestInstallation;
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{self, OnMissingKey, Keys};
+use hyperverge_control_base::keys::{self, Keys, OnMissingKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId, StatusPageId};
 use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
@@ -32,7 +32,8 @@ struct RotationFixture {
 impl RotationFixture {
     async fn new(database: Option<String>) -> Self {
         let installation = TestInstallation::new();
-        let (settings, keys) = installation.generate_keys(&database.unwrap_or(installation.database_url())).await;
+        let (settings, keys) =
+            installation.generate_keys(&database.unwrap_or(installation.database_url())).await;
         let organisation = clock::new_id();
         let channel = clock::new_id();
         let secret = SigningSecret::generate(&mut clock::rng());
@@ -187,7 +188,10 @@ async fn inline_key_must_be_updated_manually() {
     assert_eq!(output.code, Some(0), "{output:?}");
     assert!(output.stdout.contains("Put it in the place of keys.wrapping"), "{output:?}");
     let with_old_key = fixture.run_rotation(&environment);
-    assert!(with_old_key.stderr.contains("the wrapping key is not this installation's"), "{with_old_key:?}");
+    assert!(
+        with_old_key.stderr.contains("the wrapping key is not this installation's"),
+        "{with_old_key:?}"
+    );
     let new_key = fixture.installation.read_key("wrapping.key.next");
     let with_new_key = fixture.run_rotation(&[("HYPERVERGE_KEYS__WRAPPING", &new_key)]);
     assert_eq!(with_new_key.code, Some(0), "{with_new_key:?}");
@@ -224,7 +228,10 @@ async fn rotation_preserves_heartbeat_keys_and_subscribers() {
     let keys = fixture.assert_credential_readable().await;
     let store = Store::open(url).await.unwrap();
     let mut tx = store.begin().await.unwrap();
-    assert_eq!(heartbeats::load_key(&mut tx, &keys, job).await.unwrap().as_deref(), Some("the-key"));
+    assert_eq!(
+        heartbeats::load_key(&mut tx, &keys, job).await.unwrap().as_deref(),
+        Some("the-key")
+    );
     assert_eq!(heartbeats::find_by_key(&mut tx, "the-key").await.unwrap(), Some(job));
     status_subscribers::add(&mut tx, &keys, &subscriber()).await.unwrap();
     let rows = tx.fetch_all("SELECT id FROM status_subscribers", params![]).await.unwrap();
@@ -260,7 +267,8 @@ async fn rotation_preserves_refresh_tokens() {
     assert_eq!(fixture.run_rotation(&[]).code, Some(0));
     let keys = fixture.assert_credential_readable().await;
     let mut tx = Store::open(url).await.unwrap().read().await.unwrap();
-    let stored = identities::find_by_subject(&mut tx, &identity.issuer, "1").await.unwrap().unwrap();
+    let stored =
+        identities::find_by_subject(&mut tx, &identity.issuer, "1").await.unwrap().unwrap();
     assert_eq!(
         keys.decrypt(context.as_bytes(), &stored.sealed_refresh.unwrap()).unwrap(),
         b"the-token"

@@ -1,7 +1,7 @@
 //! Webhooks and email trust a private certificate authority.
 
 use crate::support::certificates::self_signed;
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use hyperverge_test_servers::python::SmtpServer;
 use hyperverge_test_servers::receiver::MockReceiver;
 use rcgen::{CertifiedKey, KeyPair};
@@ -48,7 +48,8 @@ async fn private_ca_trusted_via_file_or_system_store() {
     let receiver = MockReceiver::listen([], Some(acceptor(&server_identity))).await;
     for variable in ["HYPERVERGE_TLS__CA_FILE", "SSL_CERT_FILE"] {
         let installation = TestInstallation::new();
-        let write = |name: &str, text: String| std::fs::write(installation.path_to(name), text).unwrap();
+        let write =
+            |name: &str, text: String| std::fs::write(installation.path_to(name), text).unwrap();
         write("ours.pem", server_identity.cert.pem());
         write("ours.key", server_identity.signing_key.serialize_pem());
         write("strangers.pem", unrelated_identity.cert.pem());

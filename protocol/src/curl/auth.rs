@@ -40,7 +40,10 @@ impl Credentials<'_> {
                 let auth = login.and_then(|login| sigv4_auth(providers, login, url, headers));
                 if auth.is_none() {
                     let requirement = "`--user` and the form aws:amz:REGION:SERVICE";
-                    record_omission(omitted, format!("the option `--aws-sigv4`: it needs {requirement}"));
+                    record_omission(
+                        omitted,
+                        format!("the option `--aws-sigv4`: it needs {requirement}"),
+                    );
                 }
                 auth
             }
@@ -60,7 +63,10 @@ impl Credentials<'_> {
         };
 
         let (username, password) = user.split_once(':').unwrap_or_else(|| {
-            record_omission(omitted, "the password, for which curl would ask: the monitor's is empty");
+            record_omission(
+                omitted,
+                "the password, for which curl would ask: the monitor's is empty",
+            );
             (user, "")
         });
         Some(Basic { username: username.to_owned(), password: password.to_owned() })

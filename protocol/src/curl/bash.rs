@@ -1,12 +1,14 @@
 //! Splits a command into words using bash's quoting rules, without expanding variables or running
 //! commands.
 
-use super::shell::{TRAILING_INPUT_WARNING, SplitCommand};
+use super::shell::{SplitCommand, TRAILING_INPUT_WARNING};
 use super::{CurlError, record_omission};
 use std::str::Chars;
 
-const VARIABLE_WARNING: &str = "the value of a shell variable or command: the monitor has its plain text";
-const INVALID_UTF8_WARNING: &str = "bytes that are not UTF-8: the monitor has them as Latin-1 characters";
+const VARIABLE_WARNING: &str =
+    "the value of a shell variable or command: the monitor has its plain text";
+const INVALID_UTF8_WARNING: &str =
+    "bytes that are not UTF-8: the monitor has them as Latin-1 characters";
 
 struct Lexer<'a> {
     chars: Chars<'a>,
@@ -100,7 +102,9 @@ impl Lexer<'_> {
             match self.chars.next().ok_or(CurlError::Quote)? {
                 '"' => return Ok(()),
                 '\\' if self.consume_prefix("\n") || self.consume_prefix("\r\n") => {}
-                '\\' if self.chars.as_str().starts_with(['$', '`', '"', '\\']) => self.read_escape(),
+                '\\' if self.chars.as_str().starts_with(['$', '`', '"', '\\']) => {
+                    self.read_escape()
+                }
                 c => self.push_expandable(c),
             }
         }
@@ -121,7 +125,9 @@ impl Lexer<'_> {
         if let Some(code) = self.read_number("x", 16, 2).or_else(|| self.read_number("", 8, 3)) {
             return self.word.get_or_insert_default().push(code as u8);
         }
-        if let Some(mut code) = self.read_number("u", 16, 4).or_else(|| self.read_number("U", 16, 8)) {
+        if let Some(mut code) =
+            self.read_number("u", 16, 4).or_else(|| self.read_number("U", 16, 8))
+        {
             // Browsers encode emoji as UTF-16 surrogate pairs.
             if (0xd800..0xdc00).contains(&code)
                 && let Some(low) = self.read_number("\\u", 16, 4)

@@ -4,12 +4,13 @@
 //! result at unquoted spaces.
 
 use super::CurlError;
-use super::shell::{TRAILING_INPUT_WARNING, SplitCommand};
+use super::shell::{SplitCommand, TRAILING_INPUT_WARNING};
 
 pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
     let command = command.replace("\r\n", "\n");
     let (line, rest) = unescape_carets(&command);
-    let omitted = Vec::from_iter((!rest.trim().is_empty()).then(|| TRAILING_INPUT_WARNING.to_owned()));
+    let omitted =
+        Vec::from_iter((!rest.trim().is_empty()).then(|| TRAILING_INPUT_WARNING.to_owned()));
     Ok(SplitCommand { words: split_words(&line)?, omitted })
 }
 
@@ -78,7 +79,10 @@ mod tests {
 
     #[test]
     fn extra_command_is_reported_and_unterminated_quote_rejected() {
-        assert_eq!(split("^\"a^\" &\ncurl ^\"b^\"").expect("words").omitted, [TRAILING_INPUT_WARNING]);
+        assert_eq!(
+            split("^\"a^\" &\ncurl ^\"b^\"").expect("words").omitted,
+            [TRAILING_INPUT_WARNING]
+        );
         assert_eq!(split("^\"a").err(), Some(CurlError::Quote));
     }
 }

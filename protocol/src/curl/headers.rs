@@ -71,7 +71,10 @@ impl Headers {
         for (name, value) in self.explicit {
             let Some(value) = value else { continue };
             match rejection_reason(&base_monitor, &name, &value) {
-                Some(reason) => record_omission(omitted, format!("the header `{}`: {reason}", display_header_name(&name))),
+                Some(reason) => record_omission(
+                    omitted,
+                    format!("the header `{}`: {reason}", display_header_name(&name)),
+                ),
                 None => drop(monitor.http.headers.insert(name, value)),
             }
         }
@@ -79,7 +82,8 @@ impl Headers {
 }
 
 fn display_header_name(name: &str) -> String {
-    name.strip_prefix(':').map_or_else(|| redact_path(name), |name| format!(":{}", redact_path(name)))
+    name.strip_prefix(':')
+        .map_or_else(|| redact_path(name), |name| format!(":{}", redact_path(name)))
 }
 
 /// Returns the reason that `monitor` can't send this header, if any.
@@ -89,6 +93,7 @@ fn rejection_reason(monitor: &MonitorSpec, name: &str, value: &str) -> Option<St
     }
     let mut monitor = monitor.clone();
     monitor.http.headers.insert(name.to_owned(), value.to_owned());
-    let problem = monitor.check().into_iter().find(|error| error.field.starts_with("http.headers."))?;
+    let problem =
+        monitor.check().into_iter().find(|error| error.field.starts_with("http.headers."))?;
     Some(format!("it {}", problem.rule))
 }

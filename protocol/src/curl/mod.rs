@@ -87,4 +87,4 @@ fn record_omission(omitted: &mut Vec<String>, description: impl Into<String>) {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{CurlError as CurlRule};
+pub use self::CurlError as CurlRule;

@@ -21,7 +21,8 @@ pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlError> {
     url.set_username("").and_then(|()| url.set_password(None)).map_err(|()| CurlError::Url)?;
 
     let minimal_spec = json!({ "name": monitor_name(&url), "target": url.as_str() });
-    let mut monitor: MonitorSpec = serde_json::from_value(minimal_spec).map_err(|_| CurlError::Url)?;
+    let mut monitor: MonitorSpec =
+        serde_json::from_value(minimal_spec).map_err(|_| CurlError::Url)?;
     monitor.http.auth = auth;
     monitor.http.method = infer_method(&request)?;
     set_body(&mut request, &mut monitor);
@@ -53,7 +54,10 @@ fn build_url(request: &mut Request<'_>) -> Result<Url, CurlError> {
         (None, _) => return Err(CurlError::Url),
     };
     if request.urls.len() > 1 {
-        record_omission(&mut request.omitted, "further URLs, or words that belong to no known option");
+        record_omission(
+            &mut request.omitted,
+            "further URLs, or words that belong to no known option",
+        );
     }
     if !request.is_url_literal {
         for bracket in ["[", "]", "{", "}"] {
@@ -66,7 +70,8 @@ fn build_url(request: &mut Request<'_>) -> Result<Url, CurlError> {
     url.set_fragment(None);
     if !request.query.is_empty() {
         let existing_query = url.query().filter(|query| !query.is_empty()).map(str::to_owned);
-        let parts: Vec<String> = existing_query.into_iter().chain(request.query.drain(..)).collect();
+        let parts: Vec<String> =
+            existing_query.into_iter().chain(request.query.drain(..)).collect();
         url.set_query(Some(&parts.join("&")));
     }
     Ok(url)
@@ -137,7 +142,10 @@ fn set_limits(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
         Some(Ok(max)) if max <= MAX_REDIRECTS => monitor.http.redirects = max,
         Some(_) => {
             monitor.http.redirects = MAX_REDIRECTS;
-            record_omission(&mut request.omitted, format!("`--max-redirs`: it is {MAX_REDIRECTS} instead"));
+            record_omission(
+                &mut request.omitted,
+                format!("`--max-redirs`: it is {MAX_REDIRECTS} instead"),
+            );
         }
     }
 
@@ -157,9 +165,11 @@ fn proxy_url(text: &str, user: Option<&str>) -> String {
     // `socks5h` is equivalent to `socks5` here, because checks always let the proxy resolve names.
     let scheme = if scheme == "socks5h" { "socks5" } else { scheme };
     let rest = rest.trim_end_matches('/');
-    let (url_userinfo, host) = rest.rsplit_once('@').map_or((None, rest), |(userinfo, host)| (Some(userinfo), host));
+    let (url_userinfo, host) =
+        rest.rsplit_once('@').map_or((None, rest), |(userinfo, host)| (Some(userinfo), host));
     let userinfo = user.or(url_userinfo).map(|userinfo| {
-        let parts = userinfo.splitn(2, ':').map(|part| percent_decode_str(part).decode_utf8_lossy());
+        let parts =
+            userinfo.splitn(2, ':').map(|part| percent_decode_str(part).decode_utf8_lossy());
         let parts = parts.map(|part| utf8_percent_encode(&part, NON_ALPHANUMERIC).to_string());
         parts.collect::<Vec<_>>().join(":") + "@"
     });

@@ -1,6 +1,6 @@
 //! Parses curl's command-line options.
 
-use super::{MAX_ARGUMENTS, CurlError};
+use super::{CurlError, MAX_ARGUMENTS};
 
 /// An option and its value. A positional URL is represented as the `url` option.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,7 +75,8 @@ fn parse_short_options<'a>(
 ) -> Result<(), CurlError> {
     for (index, letter) in letters.char_indices().take(MAX_ARGUMENTS + 1) {
         let (short, value) = letters[index..].split_at(letter.len_utf8());
-        let name = SHORT_OPTIONS.split(' ').find_map(|pair| pair.strip_prefix(letter)).unwrap_or(short);
+        let name =
+            SHORT_OPTIONS.split(' ').find_map(|pair| pair.strip_prefix(letter)).unwrap_or(short);
         if list_contains(OPTIONS_WITH_VALUE, name) && !value.is_empty() {
             arguments.push(Argument { name, value });
             break;
@@ -102,7 +103,8 @@ mod tests {
         let words = "-sSLkXPUT -Gd a=1 --max-time=3 -o - -Z a.example -- -b";
         let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
         let arguments = parse(&words).expect("arguments");
-        let pairs = arguments.iter().map(|argument| format!("{}:{}", argument.name, argument.value));
+        let pairs =
+            arguments.iter().map(|argument| format!("{}:{}", argument.name, argument.value));
         assert_eq!(
             pairs.collect::<Vec<_>>().join(" "),
             "location: insecure: request:PUT get: data:a=1 max-time:3 Z: url:a.example url:-b"

@@ -37,13 +37,19 @@ pub(super) struct Request<'a> {
 }
 
 impl<'a> Request<'a> {
-    pub(super) fn apply_argument(&mut self, Argument { name, value }: Argument<'a>) -> Result<(), CurlError> {
+    pub(super) fn apply_argument(
+        &mut self,
+        Argument { name, value }: Argument<'a>,
+    ) -> Result<(), CurlError> {
         let invalid_number = || CurlError::NoNumber(format!("--{name}"));
         match name {
             _ if reads_from_file(name, value) => {
                 self.body.is_incomplete |= name == "json" || name.starts_with("data");
                 self.body.is_upload |= name == "upload-file";
-                record_omission(&mut self.omitted, format!("the file of `--{name}`: no file is read"));
+                record_omission(
+                    &mut self.omitted,
+                    format!("the file of `--{name}`: no file is read"),
+                );
             }
             "url" => self.urls.push(value),
             "url-query" => self.query.push(match value.strip_prefix('+') {
@@ -76,7 +82,10 @@ impl<'a> Request<'a> {
             "location" => self.follows_redirects = true,
             "location-trusted" => {
                 self.follows_redirects = true;
-                record_omission(&mut self.omitted, "credentials after a redirect to another origin");
+                record_omission(
+                    &mut self.omitted,
+                    "credentials after a redirect to another origin",
+                );
             }
             "max-redirs" => self.max_redirects = Some(value.parse().map_err(|_| invalid_number())?),
             "max-time" => {

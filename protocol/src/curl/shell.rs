@@ -24,11 +24,7 @@ pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
         _ => return Err(CurlError::NotCurl),
     };
 
-    if has_cmd_quoting(rest).unwrap_or(is_windows) {
-cmd::split(rest)
-} else {
-bash::split(rest)
-}
+    if has_cmd_quoting(rest).unwrap_or(is_windows) { cmd::split(rest) } else { bash::split(rest) }
 }
 
 /// Returns whether the command uses `cmd.exe` quoting, based on the first escape outside double

@@ -119,8 +119,14 @@ fn credentials_convert_to_auth_settings() {
         ("--digest -u ann:p:@ a.example".to_owned(), json!({ "digest": login })),
         ("--oauth2-bearer t.1 a.example".to_owned(), json!({ "bearer": "t.1" })),
         ("-H 'authorization: Bearer t.1' a.example".to_owned(), json!({ "bearer": "t.1" })),
-        (format!("{sigv4_args} aws:amz:eu-west-1:sqs https://a.example"), json!({ "aws_sigv4": aws })),
-        (format!("{sigv4_args} aws:amz https://sqs.eu-west-1.example"), json!({ "aws_sigv4": aws })),
+        (
+            format!("{sigv4_args} aws:amz:eu-west-1:sqs https://a.example"),
+            json!({ "aws_sigv4": aws }),
+        ),
+        (
+            format!("{sigv4_args} aws:amz https://sqs.eu-west-1.example"),
+            json!({ "aws_sigv4": aws }),
+        ),
     ] {
         let fields = json!({ "/http/auth": auth, "/http/headers": {} });
         assert_converts(&format!("curl {command}"), fields, &[]);
@@ -136,7 +142,11 @@ fn connection_options_are_converted_and_clamped() {
         "/http/verify": false, "/http/redirects": 3, "/timeout": "2500ms",
         "/http/proxy": "http://ann:p%40@proxy.example:1080",
     });
-    assert_converts("curl -skLm2.5 --max-redirs 3 -x proxy.example -U ann:p@ a.example", fields, &[]);
+    assert_converts(
+        "curl -skLm2.5 --max-redirs 3 -x proxy.example -U ann:p@ a.example",
+        fields,
+        &[],
+    );
     assert_converts("curl a.example", json!({ "/http/redirects": 0 }), &[]);
 
     let clamped = json!({ "/http/redirects": 10, "/timeout": "1m" });

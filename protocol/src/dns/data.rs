@@ -100,7 +100,11 @@ impl RecordData {
         let text = text.trim_matches([' ', '\t']);
         let format_error = RecordDataError::Shape(record_type);
         if record_type == RecordType::Txt && !text.starts_with('"') {
-            return if text.is_empty() { Err(format_error) } else { Ok(Self::Txt(vec![text.into()])) };
+            return if text.is_empty() {
+                Err(format_error)
+            } else {
+                Ok(Self::Txt(vec![text.into()]))
+            };
         }
 
         let tokens = tokenize(text)?;
@@ -108,8 +112,12 @@ impl RecordData {
         let data = match record_type {
             RecordType::A => Self::A(parser.parse_next()?),
             RecordType::Aaaa => Self::Aaaa(parser.parse_next()?),
-            RecordType::Cname | RecordType::Ns | RecordType::Ptr => Self::Name(parser.parse_name()?),
-            RecordType::Mx => Self::Mx { preference: parser.parse_next()?, exchange: parser.parse_name()? },
+            RecordType::Cname | RecordType::Ns | RecordType::Ptr => {
+                Self::Name(parser.parse_name()?)
+            }
+            RecordType::Mx => {
+                Self::Mx { preference: parser.parse_next()?, exchange: parser.parse_name()? }
+            }
             RecordType::Srv => Self::Srv {
                 priority: parser.parse_next()?,
                 weight: parser.parse_next()?,
@@ -161,8 +169,10 @@ impl RecordData {
         }
     }
 
-#[deprecated(note = "renamed to `is_equivalent`")]
-pub fn same(&self, other: &Self) -> bool { self.is_equivalent(other) }
+    #[deprecated(note = "renamed to `is_equivalent`")]
+    pub fn same(&self, other: &Self) -> bool {
+        self.is_equivalent(other)
+    }
 }
 
 impl fmt::Display for RecordData {
@@ -308,7 +318,8 @@ impl RecordParser {
         while let Some(token) = self.tokens.next() {
             let (name, value) = token.text.split_once('=').unwrap_or((&token.text, ""));
             let number = if token.quoted { None } else { parameter_number(name) };
-            let name = number.map(parameter_name).ok_or(RecordDataError::Shape(self.record_type))?;
+            let name =
+                number.map(parameter_name).ok_or(RecordDataError::Shape(self.record_type))?;
             let quoted = token.text.ends_with('=').then(|| self.tokens.next()).flatten();
             let value = match quoted {
                 Some(quoted) => String::from_utf8_lossy(&quoted.into_bytes()?).into_owned(),
@@ -337,7 +348,8 @@ const SVCB_PARAMETER_NAMES: [&str; 9] = [
 
 fn parameter_number(name: &str) -> Option<u16> {
     let known = SVCB_PARAMETER_NAMES.iter().position(|known| name.eq_ignore_ascii_case(known));
-    let parse_numeric_key = || name.strip_prefix("key").or_else(|| name.strip_prefix("unknown"))?.parse().ok();
+    let parse_numeric_key =
+        || name.strip_prefix("key").or_else(|| name.strip_prefix("unknown"))?.parse().ok();
     known.and_then(|index| u16::try_from(index).ok()).or_else(parse_numeric_key)
 }
 
@@ -349,7 +361,7 @@ pub fn parameter_name(number: u16) -> String {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{RecordDataError as DataRule};
+pub use self::RecordDataError as DataRule;
 
 #[cfg(test)]
 mod tests {

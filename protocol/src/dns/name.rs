@@ -33,7 +33,9 @@ pub enum DomainNameError {
 
 impl DomainName {
     /// Creates a name from the labels in a DNS message.
-    pub fn from_labels<'a>(labels: impl IntoIterator<Item = &'a [u8]>) -> Result<Self, DomainNameError> {
+    pub fn from_labels<'a>(
+        labels: impl IntoIterator<Item = &'a [u8]>,
+    ) -> Result<Self, DomainNameError> {
         let mut name = Self::default();
         for label in labels {
             name.push(label.to_ascii_lowercase())?;
@@ -159,7 +161,7 @@ pub(super) fn write_escaped(f: &mut fmt::Formatter<'_>, byte: u8, verbatim: bool
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{DomainNameError as NameRule};
+pub use self::DomainNameError as NameRule;
 
 #[cfg(test)]
 mod tests {

@@ -79,7 +79,8 @@ pub(super) fn is_metadata(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(_) => is_listed(address),
         IpAddr::V6(outer) => {
-            is_listed(address) || embedded_ipv4_addresses(outer).any(|inner| is_listed(IpAddr::V4(inner)))
+            is_listed(address)
+                || embedded_ipv4_addresses(outer).any(|inner| is_listed(IpAddr::V4(inner)))
         }
     }
 }
@@ -100,7 +101,8 @@ pub(super) fn is_public(address: IpAddr) -> bool {
     // IPv4-mapped and NAT64 (DNS64) addresses are routed to the IPv4 internet, so they can be
     // public too.
     let routes_to_v4 = outer.to_ipv4_mapped().is_some() || NAT64.contains(address);
-    let is_global_unicast = GLOBAL_V6.contains(address) && !SPECIAL_V6.iter().any(|network| network.contains(address));
+    let is_global_unicast =
+        GLOBAL_V6.contains(address) && !SPECIAL_V6.iter().any(|network| network.contains(address));
     (routes_to_v4 || is_global_unicast) && embedded_ipv4_addresses(outer).all(is_public_v4)
 }
 
@@ -120,7 +122,8 @@ fn embedded_ipv4_addresses(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
     let ipv4_at = |shift: u32| Ipv4Addr::from_bits(low32(bits >> shift));
     let is_in = |network: Cidr| network.contains(IpAddr::V6(outer));
     let is_isatap = matches!((bits >> 32) as u32, 0x0000_5efe | 0x0200_5efe);
-    let embeds_in_low_bits = outer.to_ipv4_mapped().is_some() || is_in(IPV4_COMPATIBLE) || is_in(NAT64) || is_isatap;
+    let embeds_in_low_bits =
+        outer.to_ipv4_mapped().is_some() || is_in(IPV4_COMPATIBLE) || is_in(NAT64) || is_isatap;
     let is_local_nat64 = is_in(NAT64_LOCAL);
 
     // RFC 6052 splits the IPv4 address around a zero octet. The position depends on the operator's

@@ -47,9 +47,7 @@ impl Cidr {
     pub fn contains(self, address: IpAddr) -> bool {
         match (self.address, address.to_canonical()) {
             (IpAddr::V4(net), IpAddr::V4(ip)) => {
-                (net.to_bits() ^ ip.to_bits())
-                    .checked_shr(32 - u32::from(self.prefix))
-                    .unwrap_or(0)
+                (net.to_bits() ^ ip.to_bits()).checked_shr(32 - u32::from(self.prefix)).unwrap_or(0)
                     == 0
             }
             (IpAddr::V6(net), IpAddr::V6(ip)) => {
@@ -96,7 +94,11 @@ impl FromStr for Cidr {
                     && digits.bytes().all(|b| b.is_ascii_digit())
                     && (digits == "0" || !digits.starts_with('0')) =>
             {
-                digits.parse::<u8>().ok().filter(|len| *len <= max_prefix).ok_or(CidrError::Prefix(max_prefix))?
+                digits
+                    .parse::<u8>()
+                    .ok()
+                    .filter(|len| *len <= max_prefix)
+                    .ok_or(CidrError::Prefix(max_prefix))?
             }
             Some(_) => return Err(CidrError::Shape),
         };

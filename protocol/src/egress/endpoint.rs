@@ -52,8 +52,9 @@ pub fn is_tls_host(host: &Host<&str>) -> bool {
     let Host::Domain(name) = host else { return true };
     let name = name.strip_suffix('.').unwrap_or(name);
     let is_valid_byte = |b: u8| b.is_ascii_alphanumeric() || b == b'_' || b == b'-';
-    name.split('.')
-        .all(|label| !label.starts_with('-') && !label.ends_with('-') && label.bytes().all(is_valid_byte))
+    name.split('.').all(|label| {
+        !label.starts_with('-') && !label.ends_with('-') && label.bytes().all(is_valid_byte)
+    })
 }
 
 fn parse_port(text: &str) -> Result<u16, UrlError> {
@@ -66,7 +67,7 @@ fn parse_port(text: &str) -> Result<u16, UrlError> {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{EndpointError as EndpointRule};
+pub use self::EndpointError as EndpointRule;
 
 #[cfg(test)]
 mod tests {

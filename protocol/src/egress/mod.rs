@@ -27,7 +27,7 @@ mod target_url;
 
 pub use cidr::{Cidr, CidrError};
 pub use endpoint::{Endpoint, EndpointError, EndpointRule, is_tls_host, parse_endpoint};
-pub use policy::{EgressViolation, AddressRule, Destination, EgressPolicy};
+pub use policy::{AddressRule, Destination, EgressPolicy, EgressViolation};
 pub use prefix::UrlPrefix;
-pub use proxy::{Proxy, ProxyUrlError, ProxyRule, ProxyScheme, parse_proxy, percent_decode};
+pub use proxy::{Proxy, ProxyRule, ProxyScheme, ProxyUrlError, parse_proxy, percent_decode};
 pub use target_url::{UrlError, UrlRule, parse_url};

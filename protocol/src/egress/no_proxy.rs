@@ -9,7 +9,9 @@ pub fn matches_host(entries: &[String], host: &str, addresses: &[IpAddr]) -> boo
     let ip_literal: Option<IpAddr> = host.trim_matches(['[', ']']).parse().ok();
     let host = format!(".{}", host.trim_end_matches('.').to_ascii_lowercase());
     entries.iter().any(|entry| match entry.parse::<Cidr>() {
-        Ok(network) => addresses.iter().chain(&ip_literal).any(|address| network.contains(*address)),
+        Ok(network) => {
+            addresses.iter().chain(&ip_literal).any(|address| network.contains(*address))
+        }
         Err(_) => entry.trim() == "*" || host.ends_with(&format!(".{}", normalise_domain(entry))),
     })
 }
@@ -29,7 +31,7 @@ fn normalise_domain(entry: &str) -> String {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{matches_host as lists};
+pub use self::matches_host as lists;
 
 #[cfg(test)]
 mod tests {

@@ -42,8 +42,10 @@ impl EgressPolicy {
         Self { allow: ["0.0.0.0/0", "::/0"].iter().filter_map(|cidr| cidr.parse().ok()).collect() }
     }
 
-#[deprecated(note = "renamed to `allow_all`")]
-pub fn everywhere() -> Self { Self::allow_all() }
+    #[deprecated(note = "renamed to `allow_all`")]
+    pub fn everywhere() -> Self {
+        Self::allow_all()
+    }
 
     /// Checks whether connecting to `address` is allowed.
     ///
@@ -58,8 +60,10 @@ pub fn everywhere() -> Self { Self::allow_all() }
         Err(EgressViolation::NotPublic(address))
     }
 
-#[deprecated(note = "renamed to `check_address`")]
-pub fn judge(&self, address: IpAddr) -> Result<(), EgressViolation> { self.check_address(address) }
+    #[deprecated(note = "renamed to `check_address`")]
+    pub fn judge(&self, address: IpAddr) -> Result<(), EgressViolation> {
+        self.check_address(address)
+    }
 
     /// Checks every address that a name resolved to, and fails if any is not allowed.
     ///
@@ -69,16 +73,19 @@ pub fn judge(&self, address: IpAddr) -> Result<(), EgressViolation> { self.check
         addresses.iter().try_for_each(|address| self.check_address(*address))
     }
 
-#[deprecated(note = "renamed to `check_addresses`")]
-pub fn judge_all(&self, addresses: &[IpAddr]) -> Result<(), EgressViolation> { self.check_addresses(addresses) }
+    #[deprecated(note = "renamed to `check_addresses`")]
+    pub fn judge_all(&self, addresses: &[IpAddr]) -> Result<(), EgressViolation> {
+        self.check_addresses(addresses)
+    }
 
     /// Checks the host of a URL returned by [`super::parse_url`].
     ///
     /// `localhost` and its subdomains are never looked up (RFC 6761). They map to whichever of the
     /// two loopback addresses the policy allows.
     pub fn check_url_host(&self, url: &Url) -> Result<Destination, EgressViolation> {
-        let check_literal =
-            |address: IpAddr| self.check_address(address).map(|()| Destination::Addresses(vec![address]));
+        let check_literal = |address: IpAddr| {
+            self.check_address(address).map(|()| Destination::Addresses(vec![address]))
+        };
         match url.host() {
             Some(Host::Ipv4(address)) => check_literal(IpAddr::V4(address)),
             Some(Host::Ipv6(address)) => check_literal(IpAddr::V6(address)),
@@ -91,13 +98,16 @@ pub fn judge_all(&self, addresses: &[IpAddr]) -> Result<(), EgressViolation> { s
         }
     }
 
-#[deprecated(note = "renamed to `check_url_host`")]
-pub fn judge_url_host(&self, url: &Url) -> Result<Destination, EgressViolation> { self.check_url_host(url) }
+    #[deprecated(note = "renamed to `check_url_host`")]
+    pub fn judge_url_host(&self, url: &Url) -> Result<Destination, EgressViolation> {
+        self.check_url_host(url)
+    }
 
     fn check_localhost(&self) -> Result<Destination, EgressViolation> {
         let v4 = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let loopbacks = [IpAddr::V6(Ipv6Addr::LOCALHOST), v4];
-        let allowed: Vec<IpAddr> = loopbacks.into_iter().filter(|ip| self.check_address(*ip).is_ok()).collect();
+        let allowed: Vec<IpAddr> =
+            loopbacks.into_iter().filter(|ip| self.check_address(*ip).is_ok()).collect();
         if allowed.is_empty() {
             Err(EgressViolation::NotPublic(v4))
         } else {
@@ -113,4 +123,4 @@ fn is_localhost(name: &str) -> bool {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{EgressViolation as AddressRule};
+pub use self::EgressViolation as AddressRule;

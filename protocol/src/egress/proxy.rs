@@ -100,7 +100,7 @@ pub fn percent_decode(text: &str) -> Option<String> {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{ProxyUrlError as ProxyRule};
+pub use self::ProxyUrlError as ProxyRule;
 
 #[cfg(test)]
 mod tests {

@@ -107,4 +107,4 @@ fn is_host_name(name: &str) -> bool {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{UrlError as UrlRule};
+pub use self::UrlError as UrlRule;

@@ -42,7 +42,9 @@ impl<'a> Evaluator<'a, '_> {
             }
             Node::Map(entries) => self.eval_map(entries)?,
             Node::Field(object, field) => self.eval_field(node, object, field)?,
-            Node::Has(object, field) => Value::Bool(self.eval_object(object, field)?.get(field).is_some()),
+            Node::Has(object, field) => {
+                Value::Bool(self.eval_object(object, field)?.get(field).is_some())
+            }
             Node::Index(pair) => self.eval_index(node, &pair[0], &pair[1])?,
             Node::Not(operand) => Value::Bool(!self.eval_bool(operand)?),
             Node::Negate(operand) => operators::negate(self.eval(operand)?)?,
@@ -61,11 +63,17 @@ impl<'a> Evaluator<'a, '_> {
             }
             Node::Matches(operand, pattern) => {
                 let text = self.eval_haystack(operand, pattern, "matches")?;
-                Value::Bool(pattern.is_match(text.as_str().as_bytes()).map_err(|_| Error::PatternTooExpensive)?)
+                Value::Bool(
+                    pattern
+                        .is_match(text.as_str().as_bytes())
+                        .map_err(|_| Error::PatternTooExpensive)?,
+                )
             }
             Node::Extract(operand, pattern) => {
                 let text = self.eval_haystack(operand, pattern, "extract")?;
-                let capture = pattern.extract(text.as_str().as_bytes()).map_err(|_| Error::PatternTooExpensive)?;
+                let capture = pattern
+                    .extract(text.as_str().as_bytes())
+                    .map_err(|_| Error::PatternTooExpensive)?;
                 Value::text(String::from_utf8_lossy(capture.ok_or(Error::NoMatch)?))
             }
             Node::Loop(kind, parts) => self.eval_loop(*kind, parts)?,
@@ -84,7 +92,9 @@ impl<'a> Evaluator<'a, '_> {
             Value::Text(text) => {
                 self.facts.charge(pattern.steps(text.as_str().len())).map(|()| text)
             }
-            other => Err(Error::InvalidOperand { name: function_name, type_name: other.type_name() }),
+            other => {
+                Err(Error::InvalidOperand { name: function_name, type_name: other.type_name() })
+            }
         }
     }
 
@@ -137,11 +147,21 @@ impl<'a> Evaluator<'a, '_> {
         }
     }
 
-    fn eval_field(&mut self, node: &Node, object: &'a Node, field: &str) -> Result<Value<'a>, Error> {
+    fn eval_field(
+        &mut self,
+        node: &Node,
+        object: &'a Node,
+        field: &str,
+    ) -> Result<Value<'a>, Error> {
         self.eval_object(object, field)?.get(field).ok_or_else(|| Error::Missing(node.path()))
     }
 
-    fn eval_index(&mut self, node: &Node, operand: &'a Node, key: &'a Node) -> Result<Value<'a>, Error> {
+    fn eval_index(
+        &mut self,
+        node: &Node,
+        operand: &'a Node,
+        key: &'a Node,
+    ) -> Result<Value<'a>, Error> {
         let container = self.eval(operand)?;
         let key = self.eval(key)?;
         match (&container, &key) {
@@ -172,7 +192,11 @@ impl<'a> Evaluator<'a, '_> {
         }
     }
 
-    fn eval_binary(&mut self, operator: Operator, operands: &'a [Node; 2]) -> Result<Value<'a>, Error> {
+    fn eval_binary(
+        &mut self,
+        operator: Operator,
+        operands: &'a [Node; 2],
+    ) -> Result<Value<'a>, Error> {
         let left = self.eval(&operands[0])?;
         let right = self.eval(&operands[1])?;
         operators::apply_binary(operator, left, right, self.facts)
@@ -225,9 +249,13 @@ impl<'a> Evaluator<'a, '_> {
 
     /// Evaluates the loop body for the current element. Returns whether the element satisfies the
     /// predicate and, for `map`, its transformed value.
-    fn eval_loop_body(&mut self, loop_node: &'a LoopNode) -> Result<(bool, Option<Value<'a>>), Error> {
+    fn eval_loop_body(
+        &mut self,
+        loop_node: &'a LoopNode,
+    ) -> Result<(bool, Option<Value<'a>>), Error> {
         self.facts.charge(1)?;
-        let passes = loop_node.predicate.as_ref().map_or(Ok(true), |predicate| self.eval_bool(predicate))?;
+        let passes =
+            loop_node.predicate.as_ref().map_or(Ok(true), |predicate| self.eval_bool(predicate))?;
         match &loop_node.transform {
             Some(transform) if passes => Ok((passes, Some(self.eval(transform)?))),
             _ => Ok((passes, None)),

@@ -261,7 +261,11 @@ impl<'a> Facts<'a> {
     /// Multiplies the step budget and the JSON value limit by `factor`.
     #[must_use]
     pub fn with_factor(self, limit_multiplier: u64) -> Self {
-        Self { limit_multiplier, remaining_steps: Cell::new(limit_multiplier * MAX_ASSERTION_STEPS), ..self }
+        Self {
+            limit_multiplier,
+            remaining_steps: Cell::new(limit_multiplier * MAX_ASSERTION_STEPS),
+            ..self
+        }
     }
 
     /// Returns the limit multiplier set by [`Self::with_factor`]. Defaults to 1.
@@ -288,7 +292,9 @@ impl<'a> Facts<'a> {
     pub(super) fn charge(&self, steps: usize) -> Result<(), Error> {
         let remaining = self.remaining_steps.get().checked_sub(steps as u64);
         self.remaining_steps.set(remaining.unwrap_or(0));
-        remaining.map(|_| ()).ok_or(Error::BudgetExceeded(self.limit_multiplier * MAX_ASSERTION_STEPS))
+        remaining
+            .map(|_| ())
+            .ok_or(Error::BudgetExceeded(self.limit_multiplier * MAX_ASSERTION_STEPS))
     }
 
     /// Returns the value of `fact`, or `None` if the check did not produce it (for example, the
@@ -304,9 +310,9 @@ impl<'a> Facts<'a> {
             Fact::Status => observation.status.map(|status| Value::Int(i64::from(status))),
             Fact::Body | Fact::TcpReceived => Some(borrowed_text(self.body_text())),
             Fact::Json => Some(Value::from_json(self.json()?)),
-            Fact::Headers => {
-                Some(Value::Map(Map::Headers(self.joined_headers.get_or_init(|| join_headers(self.headers)))))
-            }
+            Fact::Headers => Some(Value::Map(Map::Headers(
+                self.joined_headers.get_or_init(|| join_headers(self.headers)),
+            ))),
             Fact::HttpVersion => {
                 details.and_then(|d| d.http.as_ref()).map(|http| borrowed_text(&http.version))
             }
@@ -318,7 +324,9 @@ impl<'a> Facts<'a> {
             Fact::Processing => observation.phases.processing.map(duration_to_millis),
             Fact::Transfer => observation.phases.transfer.map(duration_to_millis),
             Fact::Total => Some(duration_to_millis(observation.phases.total())),
-            Fact::DaysLeft => observation.certificate_expires_s.map(|expires| self.days_until(expires)),
+            Fact::DaysLeft => {
+                observation.certificate_expires_s.map(|expires| self.days_until(expires))
+            }
             Fact::ChainDaysLeft => tls.map(|tls| self.days_until(tls.chain_expires_s)),
             Fact::LifetimeDays => tls
                 .filter(|tls| tls.lifetime_s > 0)
@@ -350,9 +358,9 @@ impl<'a> Facts<'a> {
             Fact::Jitter => icmp.and_then(|icmp| icmp.jitter_us).map(micros_to_millis),
             Fact::Now => Some(Value::Time(self.now_ms)),
             Fact::Values => self.values.map(|values| Value::Map(Map::Json(values))),
-            Fact::ProbeDefined(fact) => {
-                details.and_then(|details| details.facts.get(fact)).map(|value| probe_fact_value(fact, value))
-            }
+            Fact::ProbeDefined(fact) => details
+                .and_then(|details| details.facts.get(fact))
+                .map(|value| probe_fact_value(fact, value)),
         })
     }
 
@@ -362,7 +370,13 @@ impl<'a> Facts<'a> {
 
     fn json(&self) -> Result<&serde_json::Value, Error> {
         let max_values = self.limit_multiplier as usize * MAX_JSON_VALUES;
-        let parse = || if self.is_truncated { Err(Error::BodyTruncated) } else { json::parse(self.body, max_values) };
+        let parse = || {
+            if self.is_truncated {
+                Err(Error::BodyTruncated)
+            } else {
+                json::parse(self.body, max_values)
+            }
+        };
         self.json.get_or_init(parse).as_ref().map_err(Clone::clone)
     }
 
@@ -414,7 +428,8 @@ struct DnsTexts {
 
 impl DnsTexts {
     fn from_answers(answers: &[String]) -> Self {
-        let parts: Vec<Vec<String>> = answers.iter().map(|answer| split_txt_strings(answer)).collect();
+        let parts: Vec<Vec<String>> =
+            answers.iter().map(|answer| split_txt_strings(answer)).collect();
         Self { joined: parts.iter().map(|parts| parts.concat()).collect(), parts }
     }
 }

@@ -14,8 +14,10 @@ pub(super) fn call<'a>(
     args: &[Value<'a>],
     facts: &Facts<'_>,
 ) -> Result<Value<'a>, Error> {
-    let invalid_operand =
-        |value: &Value<'_>| Error::InvalidOperand { name: function.as_str(), type_name: value.type_name() };
+    let invalid_operand = |value: &Value<'_>| Error::InvalidOperand {
+        name: function.as_str(),
+        type_name: value.type_name(),
+    };
     for arg in args {
         if let Value::Text(text) = arg {
             facts.charge(text.as_str().len() / BYTES_PER_STEP)?;
@@ -38,11 +40,16 @@ pub(super) fn call<'a>(
     }
     match args {
         [Value::Text(text), Value::Text(needle)] => {
-            call_string_search(function, text.as_str(), needle.as_str()).ok_or_else(|| invalid_operand(&Value::Null))
+            call_string_search(function, text.as_str(), needle.as_str())
+                .ok_or_else(|| invalid_operand(&Value::Null))
         }
-        [first, second] => Err(invalid_operand(if matches!(first, Value::Text(_)) { second } else { first })),
+        [first, second] => {
+            Err(invalid_operand(if matches!(first, Value::Text(_)) { second } else { first }))
+        }
         [Value::Text(text)] => call_on_string(function, text),
-        [value] => call_on_value(function, value, facts).unwrap_or_else(|| Err(invalid_operand(value))),
+        [value] => {
+            call_on_value(function, value, facts).unwrap_or_else(|| Err(invalid_operand(value)))
+        }
         _ => Err(invalid_operand(
             args.iter().find(|arg| !matches!(arg, Value::Text(_))).unwrap_or(&Value::Null),
         )),
@@ -60,7 +67,8 @@ fn call_string_search<'a>(function: Function, text: &str, needle: &str) -> Optio
 }
 
 fn call_on_string<'a>(function: Function, text: &Text<'a>) -> Result<Value<'a>, Error> {
-    let not_a_number = || Error::InvalidOperand { name: function.as_str(), type_name: "a text that is no number" };
+    let not_a_number =
+        || Error::InvalidOperand { name: function.as_str(), type_name: "a text that is no number" };
     let input = text.as_str();
     Ok(match function {
         Function::LowerAscii => Value::text(input.to_ascii_lowercase()),

@@ -19,7 +19,8 @@ pub(super) fn parse(body: &[u8], max_values: usize) -> Result<serde_json::Value,
     serde_json::from_slice(body).or_else(|error| {
         // Retry without lone surrogates. They are valid JSON (RFC 8259, section 8.2), and many
         // servers produce them by truncating a string in the middle of an emoji.
-        let repaired = replace_lone_surrogates(body).ok_or_else(|| Error::NotJson(error.to_string()))?;
+        let repaired =
+            replace_lone_surrogates(body).ok_or_else(|| Error::NotJson(error.to_string()))?;
         serde_json::from_slice(&repaired).map_err(|error| Error::NotJson(error.to_string()))
     })
 }
@@ -79,7 +80,8 @@ mod tests {
         assert_eq!(parse_body(b"\xef\xbb\xbf{}"), Ok(serde_json::json!({})));
         assert!(matches!(parse_body(b"\xef\xbb\xbf\xef\xbb\xbf{}"), Err(Error::NotJson(_))));
 
-        let lone_surrogates = br#"{"a": "\ud83d", "b": "\uDE00x", "c": "\ud83d\ude00", "d": "\\ud83d"}"#;
+        let lone_surrogates =
+            br#"{"a": "\ud83d", "b": "\uDE00x", "c": "\ud83d\ude00", "d": "\\ud83d"}"#;
         let expected = serde_json::json!({"a": "\u{fffd}", "b": "\u{fffd}x", "c": "\u{1f600}", "d": "\\ud83d"});
         assert_eq!(parse_body(lone_surrogates), Ok(expected));
         assert!(matches!(parse_body(br#"{"a": "\ud83d"#), Err(Error::NotJson(_))));
@@ -90,7 +92,10 @@ mod tests {
         assert_eq!(parse_body(&[b'['; 1_000_000]), Err(Error::JsonTooLarge(MAX_JSON_VALUES)));
 
         let too_many_values = format!("[{}0]", "0,".repeat(MAX_JSON_VALUES));
-        assert_eq!(parse_body(too_many_values.as_bytes()), Err(Error::JsonTooLarge(MAX_JSON_VALUES)));
+        assert_eq!(
+            parse_body(too_many_values.as_bytes()),
+            Err(Error::JsonTooLarge(MAX_JSON_VALUES))
+        );
         let long_string = format!("[\"{}\"]", ",".repeat(MAX_JSON_VALUES));
         assert!(parse_body(long_string.as_bytes()).is_ok());
     }

@@ -41,8 +41,12 @@ impl Lowering {
             Expr::List(ListExpr { elements, .. }) => Node::List(self.lower_all(elements)?),
             Expr::Map(map) => self.lower_map(map)?,
             Expr::Call(call) => self.lower_call(call)?,
-            Expr::Struct(_) => return Err(CompileError::Unknown("messages such as `Name{…}`".to_owned())),
-            Expr::Comprehension(_) | Expr::Unspecified => return Err(CompileError::Syntax(String::new())),
+            Expr::Struct(_) => {
+                return Err(CompileError::Unknown("messages such as `Name{…}`".to_owned()));
+            }
+            Expr::Comprehension(_) | Expr::Unspecified => {
+                return Err(CompileError::Syntax(String::new()));
+            }
         };
 
         self.depth -= 1;
@@ -58,7 +62,10 @@ impl Lowering {
     }
 
     /// Lowers exactly `N` operands.
-    fn lower_operands<const N: usize>(&mut self, exprs: &[IdedExpr]) -> Result<Box<[Node; N]>, CompileError> {
+    fn lower_operands<const N: usize>(
+        &mut self,
+        exprs: &[IdedExpr],
+    ) -> Result<Box<[Node; N]>, CompileError> {
         let nodes = self.lower_all(exprs)?.into_boxed_slice();
         nodes.try_into().map_err(|_| CompileError::Syntax(String::new()))
     }
@@ -145,7 +152,9 @@ impl Lowering {
         let kind = parse_loop_kind(name).ok_or_else(|| CompileError::Unknown(redact_path(name)))?;
         let (variable, predicate, transform) = match (kind, args) {
             (LoopKind::Map, [variable, transform]) => (variable, None, Some(transform)),
-            (LoopKind::Map, [variable, predicate, transform]) => (variable, Some(predicate), Some(transform)),
+            (LoopKind::Map, [variable, predicate, transform]) => {
+                (variable, Some(predicate), Some(transform))
+            }
             (LoopKind::Map, _) => return Err(CompileError::Arguments("map".to_owned(), "2 or 3")),
             (_, [variable, predicate]) => (variable, Some(predicate), None),
             _ => return Err(CompileError::Arguments(name.to_owned(), "2")),
@@ -174,8 +183,11 @@ impl Lowering {
         args: &[IdedExpr],
     ) -> Result<Node, CompileError> {
         let receiver_count = usize::from(target.is_some());
-        let candidates = FUNCTIONS.iter().filter(|entry| entry.1 == name && entry.2 == target.is_some());
-        let mut overloads = candidates.map(|(function, _, _, arity)| (*function, arity - receiver_count)).peekable();
+        let candidates =
+            FUNCTIONS.iter().filter(|entry| entry.1 == name && entry.2 == target.is_some());
+        let mut overloads = candidates
+            .map(|(function, _, _, arity)| (*function, arity - receiver_count))
+            .peekable();
         let Some((_, min_args)) = overloads.peek().copied() else {
             return Err(unknown_name_error(&format!("{name}()")));
         };
@@ -210,7 +222,9 @@ fn lower_literal(literal: &LiteralValue) -> Result<Node, CompileError> {
         LiteralValue::UInt(value) => Node::Uint(*value.inner()),
         LiteralValue::Double(value) => Node::Double(*value.inner()),
         LiteralValue::String(value) => Node::Text(value.inner().to_owned()),
-        LiteralValue::Bytes(_) => return Err(CompileError::Unknown("bytes such as b\"…\"".to_owned())),
+        LiteralValue::Bytes(_) => {
+            return Err(CompileError::Unknown("bytes such as b\"…\"".to_owned()));
+        }
     })
 }
 

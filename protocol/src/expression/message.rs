@@ -30,7 +30,9 @@ pub(super) fn assertion_failed(source: &str, root: &Node, facts: &Facts<'_>) -> 
     for (path, node) in static_paths.into_iter().take(MAX_VALUES) {
         let label = format!("{separator}{path} is ");
         message = match evaluate(node, facts) {
-            Ok(Value::Text(text)) if node.static_path_root().is_none_or(|fact| fact.is_displayable()) => {
+            Ok(Value::Text(text))
+                if node.static_path_root().is_none_or(|fact| fact.is_displayable()) =>
+            {
                 let value = excerpt(text.as_str(), MAX_VALUE_CHARS);
                 message.append(&label).append("\"").append_value(&path, &value).append("\"")
             }

@@ -32,8 +32,8 @@ mod value;
 
 use crate::failure::FailureMessage;
 use crate::limits::{
-    MAX_ASSERTION_BYTES, MAX_ASSERTION_DEPTH, MAX_ASSERTION_LOOPS, MAX_ASSERTION_NESTING, MAX_ASSERTION_NODES,
-    ASSERTION_STACK_BYTES,
+    ASSERTION_STACK_BYTES, MAX_ASSERTION_BYTES, MAX_ASSERTION_DEPTH, MAX_ASSERTION_LOOPS,
+    MAX_ASSERTION_NESTING, MAX_ASSERTION_NODES,
 };
 use crate::monitor::Kind;
 use crate::pattern::{Pattern, PatternError};
@@ -137,11 +137,16 @@ impl Expression {
     pub fn response_usage(&self) -> ResponseUsage {
         let facts = self.facts();
         let uses_any = |candidates: &[Fact]| facts.iter().any(|fact| candidates.contains(fact));
-        ResponseUsage { body: uses_any(&[Fact::Body, Fact::Json]), headers: uses_any(&[Fact::Headers]) }
+        ResponseUsage {
+            body: uses_any(&[Fact::Body, Fact::Json]),
+            headers: uses_any(&[Fact::Headers]),
+        }
     }
 
-#[deprecated(note = "renamed to `response_usage`")]
-pub fn uses(&self) -> ResponseUsage { self.response_usage() }
+    #[deprecated(note = "renamed to `response_usage`")]
+    pub fn uses(&self) -> ResponseUsage {
+        self.response_usage()
+    }
 
     /// Returns `true` if the expression asserts that something is absent from the body, which a
     /// truncated body cannot prove.
@@ -162,8 +167,10 @@ pub fn uses(&self) -> ResponseUsage { self.response_usage() }
         false
     }
 
-#[deprecated(note = "renamed to `has_negated_body_test`")]
-pub fn denies_body(&self) -> bool { self.has_negated_body_test() }
+    #[deprecated(note = "renamed to `has_negated_body_test`")]
+    pub fn denies_body(&self) -> bool {
+        self.has_negated_body_test()
+    }
 
     /// Evaluates the assertion. If it does not hold, returns an error message that includes the
     /// values it read.
@@ -171,14 +178,18 @@ pub fn denies_body(&self) -> bool { self.has_negated_body_test() }
         self.verify(facts).map_err(|message| message.text)
     }
 
-#[deprecated(note = "renamed to `check`")]
-pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> { self.check(facts) }
+    #[deprecated(note = "renamed to `check`")]
+    pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> {
+        self.check(facts)
+    }
 
     /// Like [`Self::check`], but the error records which parts of its text need redacting.
     pub fn verify(&self, facts: &Facts<'_>) -> Result<(), FailureMessage> {
         match evaluate::evaluate(&self.root, facts) {
             Ok(Value::Bool(true)) => Ok(()),
-            Ok(Value::Bool(false)) => Err(message::assertion_failed(&self.source, &self.root, facts)),
+            Ok(Value::Bool(false)) => {
+                Err(message::assertion_failed(&self.source, &self.root, facts))
+            }
             Ok(other) => {
                 let error = Error::NotBool { path: "it".to_owned(), type_name: other.type_name() };
                 Err(message::evaluation_failed(&self.source, &error))
@@ -255,14 +266,17 @@ pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> { self.check(facts)
                 };
                 let fact_type = fact.scalar_type_name()?;
                 let literal_type = value.literal_type_name()?;
-                (fact_type != literal_type).then(|| CompileError::Sorts(fact.name(), fact_type, literal_type))
+                (fact_type != literal_type)
+                    .then(|| CompileError::Sorts(fact.name(), fact_type, literal_type))
             }
             _ => None,
         })
     }
 
-#[deprecated(note = "renamed to `find_type_mismatch`")]
-pub fn pointless(&self) -> Option<CompileError> { self.find_type_mismatch() }
+    #[deprecated(note = "renamed to `find_type_mismatch`")]
+    pub fn pointless(&self) -> Option<CompileError> {
+        self.find_type_mismatch()
+    }
 
     /// Returns the patterns of all `matches` and `extract` calls.
     pub(crate) fn patterns(&self) -> Vec<&Pattern> {
@@ -298,16 +312,19 @@ pub fn pointless(&self) -> Option<CompileError> { self.find_type_mismatch() }
 fn syntax_error(errors: cel::ParseErrors) -> CompileError {
     let Some(first) = errors.errors.first() else { return CompileError::Syntax(String::new()) };
     let (line, column) = first.pos;
-    CompileError::Syntax(format!(" (line {line}, column {column}: {})", strip_quoted_source(&first.msg)))
+    CompileError::Syntax(format!(
+        " (line {line}, column {column}: {})",
+        strip_quoted_source(&first.msg)
+    ))
 }
 
 /// Truncates a parser error message before any quoted source text, which may contain a secret.
 fn strip_quoted_source(message: &str) -> &str {
     let end = if message.contains("missing '") {
-message.find("' at ").map(|quote| quote + 1)
-} else {
-message.find(['\'', '"', '`'])
-};
+        message.find("' at ").map(|quote| quote + 1)
+    } else {
+        message.find(['\'', '"', '`'])
+    };
     message[..end.unwrap_or(message.len())].trim_end_matches([' ', ':'])
 }
 

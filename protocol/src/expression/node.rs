@@ -238,7 +238,10 @@ impl Node {
             Self::If(parts) => parts.iter().collect(),
             Self::Loop(_, loop_node) => {
                 let LoopNode { range, predicate, transform } = &**loop_node;
-                [Some(range), predicate.as_ref(), transform.as_ref()].into_iter().flatten().collect()
+                [Some(range), predicate.as_ref(), transform.as_ref()]
+                    .into_iter()
+                    .flatten()
+                    .collect()
             }
             _ => Vec::new(),
         }

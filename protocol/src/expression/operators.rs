@@ -216,7 +216,9 @@ fn compare(
         (Value::Time(a), Value::Time(b)) | (Value::Duration(a), Value::Duration(b)) => {
             Some(a.cmp(b))
         }
-        _ if as_double(left).is_some() && as_double(right).is_some() => compare_numbers(left, right),
+        _ if as_double(left).is_some() && as_double(right).is_some() => {
+            compare_numbers(left, right)
+        }
         _ => return Err(type_mismatch(operator.as_str(), left, right)),
     };
 
@@ -233,7 +235,9 @@ fn compare_numbers(left: &Value<'_>, right: &Value<'_>) -> Option<Ordering> {
     match (as_integer(left), as_integer(right), left, right) {
         (Some(a), Some(b), ..) => Some(a.cmp(&b)),
         (Some(a), None, _, Value::Double(b)) => compare_int_with_double(a, *b),
-        (None, Some(b), Value::Double(a), _) => compare_int_with_double(b, *a).map(Ordering::reverse),
+        (None, Some(b), Value::Double(a), _) => {
+            compare_int_with_double(b, *a).map(Ordering::reverse)
+        }
         (None, None, Value::Double(a), Value::Double(b)) => a.partial_cmp(b),
         _ => None,
     }

@@ -6,7 +6,11 @@ use super::operators::{BYTES_PER_STEP, as_integer};
 use super::value::Value;
 
 /// Implements `text.split(separator)`.
-pub(super) fn split<'a>(text: &str, separator: &str, facts: &Facts<'_>) -> Result<Value<'a>, Error> {
+pub(super) fn split<'a>(
+    text: &str,
+    separator: &str,
+    facts: &Facts<'_>,
+) -> Result<Value<'a>, Error> {
     if separator.is_empty() {
         return Err(Error::InvalidOperand { name: "split", type_name: "an empty separator" });
     }

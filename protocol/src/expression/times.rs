@@ -24,7 +24,10 @@ pub(super) fn timestamp<'a>(value: &Value<'_>) -> Result<Value<'a>, Error> {
         Value::Time(ms) => (Some(*ms), ""),
         Value::Text(text) => {
             let text = text.as_str().trim();
-            (text.parse().map_or_else(|_| parse_timestamp(text), number_to_millis), "a text that is no time")
+            (
+                text.parse().map_or_else(|_| parse_timestamp(text), number_to_millis),
+                "a text that is no time",
+            )
         }
         other => (as_double(other).and_then(number_to_millis), other.type_name()),
     };
@@ -46,7 +49,8 @@ pub(super) fn duration<'a>(text: &str) -> Result<Value<'a>, Error> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let ms = text.parse::<Span>().ok().and_then(|span| i64::try_from(span.as_millis()).ok());
     let description = "a text that is no duration such as 5m";
-    ms.map(|ms| Value::Duration(sign * ms)).ok_or(Error::InvalidOperand { name: "duration", type_name: description })
+    ms.map(|ms| Value::Duration(sign * ms))
+        .ok_or(Error::InvalidOperand { name: "duration", type_name: description })
 }
 
 /// Formats a signed duration, such as `2m` or `-3s`.

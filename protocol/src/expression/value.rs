@@ -139,7 +139,9 @@ impl<'a> Map<'a> {
     /// Returns the keys in a deterministic order.
     pub(super) fn keys(&self) -> Vec<Value<'a>> {
         match self {
-            Self::Json(fields) => fields.keys().map(|name| Value::Text(Text::Borrowed(name))).collect(),
+            Self::Json(fields) => {
+                fields.keys().map(|name| Value::Text(Text::Borrowed(name))).collect()
+            }
             Self::Headers(headers) => {
                 headers.iter().map(|(name, _)| Value::Text(Text::Borrowed(name))).collect()
             }

@@ -89,7 +89,8 @@ impl de::Error for DeserializeError {
         // Omit the allowed range, which is not helpful when the value is not even a number.
         let expected = expected.to_string();
         let expected = describe_expected(&expected);
-        let expected = if expected.starts_with("a whole number") { "a whole number" } else { expected };
+        let expected =
+            if expected.starts_with("a whole number") { "a whole number" } else { expected };
         Self::new(format!("must be {expected}, not {}", describe_unexpected(found)))
     }
 
@@ -174,7 +175,8 @@ mod tests {
             DeserializeError::unknown_field(SECRET, &["a", "b"]),
             DeserializeError::custom(format!("`{SECRET}` must be a network")),
             DeserializeError::custom(format!("UUID parsing failed: found `{SECRET}` at 1")),
-            DeserializeError::new("must be a list").prepend_segment(PathSegment::Field(SECRET.to_owned())),
+            DeserializeError::new("must be a list")
+                .prepend_segment(PathSegment::Field(SECRET.to_owned())),
         ] {
             let problem = error.to_string();
             assert!(!problem.contains("hunter2"), "{problem}");

@@ -62,7 +62,9 @@ impl Document {
 
         let document_error = |message: String| FieldProblem::new("", message);
         if std::str::from_utf8(json).is_err() || json.contains(&0) {
-            return Err(document_error("must be JSON in UTF-8; it is in another encoding".to_owned()));
+            return Err(document_error(
+                "must be JSON in UTF-8; it is in another encoding".to_owned(),
+            ));
         }
 
         let node = serde_json::from_slice(json)
@@ -80,8 +82,10 @@ impl Document {
         Self { node: Node::Object(fields.collect()), is_query_string: true, source_len }
     }
 
-#[deprecated(note = "renamed to `from_query_pairs`")]
-pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self { Self::from_query_pairs(pairs) }
+    #[deprecated(note = "renamed to `from_query_pairs`")]
+    pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self {
+        Self::from_query_pairs(pairs)
+    }
 
     /// Removes a field and returns it.
     pub fn take(&mut self, field: &str) -> Option<Self> {
@@ -96,7 +100,9 @@ pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self { Sel
         (from, into): (&str, &str),
         should_move: impl Fn(&str) -> bool,
     ) {
-        let Some(section) = self.node.get_mut(&[PathSegment::Field(section.to_owned())]) else { return };
+        let Some(section) = self.node.get_mut(&[PathSegment::Field(section.to_owned())]) else {
+            return;
+        };
         let source = section.get_mut(&[PathSegment::Field(from.to_owned())]);
         if let Some(value) =
             source.filter(|value| matches!(value, Node::Text(text) if should_move(text)))
@@ -127,7 +133,10 @@ pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self { Sel
         let mut reported_paths: Vec<Vec<PathSegment>> = Vec::new();
         let mut problems = Vec::new();
         for _ in 0..MAX_ATTEMPTS.min(MAX_TOTAL_BYTES / self.source_len.max(1)).max(1) {
-            let error = match T::deserialize(NodeDeserializer { node: &self.node, is_query_string: self.is_query_string }) {
+            let error = match T::deserialize(NodeDeserializer {
+                node: &self.node,
+                is_query_string: self.is_query_string,
+            }) {
                 Ok(value) => return Ok(Draft { value, problems }),
                 Err(error) => error,
             };
@@ -139,7 +148,9 @@ pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self { Sel
             path.extend(error.field.iter().map(|(_, name)| PathSegment::Field(name.clone())));
 
             // Don't report errors caused by an earlier error or by its repair.
-            let overlaps = |reported: &Vec<PathSegment>| path.starts_with(reported) || reported.starts_with(&path);
+            let overlaps = |reported: &Vec<PathSegment>| {
+                path.starts_with(reported) || reported.starts_with(&path)
+            };
             if !reported_paths.iter().any(overlaps) {
                 problems.push(error.to_problem());
                 reported_paths.push(path);
@@ -176,7 +187,9 @@ fn repair(document: &mut Node, error: &DeserializeError) -> bool {
     loop {
         let Some((last, parent_path)) = path.split_last() else { return false };
         match document.get_mut(&path) {
-            Some(Node::Placeholder(sample)) if reader::has_next_placeholder(*sample) => *sample += 1,
+            Some(Node::Placeholder(sample)) if reader::has_next_placeholder(*sample) => {
+                *sample += 1
+            }
             // No placeholder value is valid here, so repair the parent instead.
             Some(Node::Placeholder(_)) | None => {
                 path.pop();
@@ -185,7 +198,9 @@ fn repair(document: &mut Node, error: &DeserializeError) -> bool {
             Some(value) => match last {
                 PathSegment::Index(_) => *value = Node::Placeholder(0),
                 PathSegment::Field(name) => {
-                    return document.get_mut(parent_path).is_some_and(|object| object.take(name).is_some());
+                    return document
+                        .get_mut(parent_path)
+                        .is_some_and(|object| object.take(name).is_some());
                 }
             },
         }
@@ -205,19 +220,25 @@ impl<T> Draft<T> {
         if problems.is_empty() { Ok(self.value) } else { Err(problems) }
     }
 
-#[deprecated(note = "renamed to `into_result`")]
-pub fn judge(self, validation_errors: Vec<FieldProblem>) -> Result<T, Vec<FieldProblem>> { self.into_result(validation_errors) }
+    #[deprecated(note = "renamed to `into_result`")]
+    pub fn judge(self, validation_errors: Vec<FieldProblem>) -> Result<T, Vec<FieldProblem>> {
+        self.into_result(validation_errors)
+    }
 }
 
 /// Appends `additional` to `problems`, skipping fields that already have a problem.
-pub fn merge_problems(mut problems: Vec<FieldProblem>, additional: Vec<FieldProblem>) -> Vec<FieldProblem> {
+pub fn merge_problems(
+    mut problems: Vec<FieldProblem>,
+    additional: Vec<FieldProblem>,
+) -> Vec<FieldProblem> {
     let is_within = |field: &str, parent: &str| {
         field
             .strip_prefix(parent)
             .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
     };
 
-    let reported_fields: Vec<String> = problems.iter().map(|problem| problem.field.clone()).collect();
+    let reported_fields: Vec<String> =
+        problems.iter().map(|problem| problem.field.clone()).collect();
     let is_unreported = |problem: &FieldProblem| {
         !reported_fields
             .iter()
@@ -229,7 +250,7 @@ pub fn merge_problems(mut problems: Vec<FieldProblem>, additional: Vec<FieldProb
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{merge_problems as joined};
+pub use self::merge_problems as joined;
 
 #[cfg(test)]
 mod tests {
@@ -314,7 +335,8 @@ mod tests {
     #[test]
     fn accepts_bom_and_case_insensitive_variants() {
         let parse_order = |json: &str| read::<Order>(json.as_bytes()).expect(json);
-        let expected = parse_order(r#"{"name": "a", "count": 3, "steps": [{"send": "A"}, "hang_up"]}"#);
+        let expected =
+            parse_order(r#"{"name": "a", "count": 3, "steps": [{"send": "A"}, "hang_up"]}"#);
         let lenient_json = "\u{feff}{\"name\": \"a\", \"count\": 3.0, \"steps\": [{\"Send\": \"A\"}, \" Hang-Up\"]}";
         assert_eq!(parse_order(lenient_json), expected);
     }
@@ -335,7 +357,8 @@ mod tests {
 
     #[test]
     fn malformed_or_non_utf8_json_is_rejected() {
-        let error_message = |bytes: &[u8]| read::<Order>(bytes).expect_err("refused").remove(0).rule;
+        let error_message =
+            |bytes: &[u8]| read::<Order>(bytes).expect_err("refused").remove(0).rule;
         assert!(error_message(b"{\"name\": ").starts_with("must be JSON: EOF"));
         let utf16: Vec<u8> = "{}".encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [b"{\"name\": \"caf\xe9\"}".as_slice(), &utf16] {

@@ -4,7 +4,7 @@
 //! one-element list, and `"3"` is accepted as a number. Structs must be objects, however: derived
 //! implementations would otherwise also accept a list of fields in declaration order.
 
-use super::error::{DeserializeError, format_alternatives, describe_unexpected};
+use super::error::{DeserializeError, describe_unexpected, format_alternatives};
 use super::node::{Node, PathSegment};
 use serde::de::value::StrDeserializer;
 use serde::de::{
@@ -52,7 +52,10 @@ impl<'de> NodeDeserializer<'de> {
     }
 
     /// Deserialises an integer, also accepting forms such as `3.0` and `"3"`.
-    fn deserialize_integer<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
+    fn deserialize_integer<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, DeserializeError> {
         let text = match self.node {
             Node::Placeholder(_) => return visitor.visit_u64(1),
             Node::Number(number) if number.is_f64() => number.to_string(),
@@ -89,9 +92,15 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
                 (None, None) => visitor.visit_f64(value.as_f64().unwrap_or(f64::NAN)),
             },
             Node::Text(value) => visitor.visit_borrowed_str(value),
-            Node::List(items) => visitor.visit_seq(ListAccess { parent: self, items, next_index: 0 }),
-            Node::Object(fields) => visitor.visit_map(ObjectAccess { parent: self, fields, next_index: 0 }),
-            Node::Placeholder(sample) => visitor.visit_borrowed_str(PLACEHOLDER_STRINGS.get(*sample).unwrap_or(&"")),
+            Node::List(items) => {
+                visitor.visit_seq(ListAccess { parent: self, items, next_index: 0 })
+            }
+            Node::Object(fields) => {
+                visitor.visit_map(ObjectAccess { parent: self, fields, next_index: 0 })
+            }
+            Node::Placeholder(sample) => {
+                visitor.visit_borrowed_str(PLACEHOLDER_STRINGS.get(*sample).unwrap_or(&""))
+            }
         }
     }
 
@@ -121,17 +130,23 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         match self.node {
-            Node::Placeholder(_) => visitor.visit_seq(ListAccess { parent: self, items: &[], next_index: 0 }),
-            Node::Text(_) | Node::Number(_) => {
-                visitor.visit_seq(ListAccess { parent: self, items: from_ref(self.node), next_index: 0 })
+            Node::Placeholder(_) => {
+                visitor.visit_seq(ListAccess { parent: self, items: &[], next_index: 0 })
             }
+            Node::Text(_) | Node::Number(_) => visitor.visit_seq(ListAccess {
+                parent: self,
+                items: from_ref(self.node),
+                next_index: 0,
+            }),
             _ => self.deserialize_any(visitor),
         }
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         match self.node {
-            Node::Placeholder(_) => visitor.visit_map(ObjectAccess { parent: self, fields: &[], next_index: 0 }),
+            Node::Placeholder(_) => {
+                visitor.visit_map(ObjectAccess { parent: self, fields: &[], next_index: 0 })
+            }
             _ => self.deserialize_any(visitor),
         }
     }
@@ -178,13 +193,19 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
             },
             _ => {
                 let found = describe_unexpected(self.unexpected());
-                return Err(DeserializeError::new(format!("must be {}, not {found}", format_alternatives(variants))));
+                return Err(DeserializeError::new(format!(
+                    "must be {}, not {found}",
+                    format_alternatives(variants)
+                )));
             }
         };
 
         let normalise = |text: &str| text.trim().replace(['-', ' '], "_").to_ascii_lowercase();
-        let variant = variants.iter().find(|candidate| normalise(candidate) == normalise(name)).copied();
-        let variant = variant.ok_or_else(|| DeserializeError::new(format!("must be {}", format_alternatives(variants))))?;
+        let variant =
+            variants.iter().find(|candidate| normalise(candidate) == normalise(name)).copied();
+        let variant = variant.ok_or_else(|| {
+            DeserializeError::new(format!("must be {}", format_alternatives(variants)))
+        })?;
         visitor.visit_enum(VariantDeserializer { variant, value })
     }
 
@@ -233,7 +254,10 @@ impl<'de> MapAccess<'de> for ObjectAccess<'de> {
         seed.deserialize(name).map(Some)
     }
 
-    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, DeserializeError> {
+    fn next_value_seed<V: DeserializeSeed<'de>>(
+        &mut self,
+        seed: V,
+    ) -> Result<V::Value, DeserializeError> {
         let Some((name, value)) = self.fields.get(self.next_index) else {
             return Err(DeserializeError::new("must have a value"));
         };
@@ -253,7 +277,10 @@ impl<'de> EnumAccess<'de> for VariantDeserializer<'de> {
     type Error = DeserializeError;
     type Variant = Self;
 
-    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, Self), DeserializeError> {
+    fn variant_seed<V: DeserializeSeed<'de>>(
+        self,
+        seed: V,
+    ) -> Result<(V::Value, Self), DeserializeError> {
         let variant: StrDeserializer<'de, DeserializeError> = self.variant.into_deserializer();
         Ok((seed.deserialize(variant)?, self))
     }
@@ -265,16 +292,23 @@ impl<'de> VariantAccess<'de> for VariantDeserializer<'de> {
     fn unit_variant(self) -> Result<(), DeserializeError> {
         match self.value {
             Some(NodeDeserializer { node: Node::Null | Node::Placeholder(_), .. }) | None => Ok(()),
-            Some(_) => Err(DeserializeError::new("must be null").prepend_segment(PathSegment::Field(self.variant.to_owned()))),
+            Some(_) => Err(DeserializeError::new("must be null")
+                .prepend_segment(PathSegment::Field(self.variant.to_owned()))),
         }
     }
 
-    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, DeserializeError> {
+    fn newtype_variant_seed<T: DeserializeSeed<'de>>(
+        self,
+        seed: T,
+    ) -> Result<T::Value, DeserializeError> {
         let variant = self.variant;
         let Some(value) = self.value else {
-            return Err(DeserializeError::new(format!("must give `{variant}` a value: {{\"{variant}\": …}}")));
+            return Err(DeserializeError::new(format!(
+                "must give `{variant}` a value: {{\"{variant}\": …}}"
+            )));
         };
-        seed.deserialize(value).map_err(|error| error.prepend_segment(PathSegment::Field(variant.to_owned())))
+        seed.deserialize(value)
+            .map_err(|error| error.prepend_segment(PathSegment::Field(variant.to_owned())))
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, _: usize, _: V) -> Result<V::Value, DeserializeError> {

@@ -43,4 +43,4 @@ impl MapStrings for Option<Vec<String>> {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MapStrings as Texts};
+pub use self::MapStrings as Texts;

@@ -46,7 +46,9 @@ pub(super) fn unknown_field_message(name: &str, known: &[&str]) -> String {
 /// Returns the entry in `known` that `name` is most likely a misspelling of.
 pub(crate) fn closest_match<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     let normalised = normalise_name(name);
-    let distances = known.iter().map(|candidate| (strsim::damerau_levenshtein(&normalise_name(candidate), &normalised), *candidate));
+    let distances = known.iter().map(|candidate| {
+        (strsim::damerau_levenshtein(&normalise_name(candidate), &normalised), *candidate)
+    });
     let (distance, closest) = distances.min()?;
     // Scale the tolerance with length, because two edits can turn a short word into an unrelated
     // one.

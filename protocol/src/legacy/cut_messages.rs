@@ -11,7 +11,7 @@
 
 use super::replace_values;
 use crate::redaction::fields::{MARKER, names};
-use crate::redaction::{ELLIPSIS, AssertionValue};
+use crate::redaction::{AssertionValue, ELLIPSIS};
 
 /// Phrases that introduce a server's reply in an agent's message.
 const WORDS: [&str; 2] = [" refuses the login: ", " answered: "];

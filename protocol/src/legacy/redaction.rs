@@ -1,6 +1,6 @@
 //! Uses released wording to find and redact the parts of a message that quote the target.
 
-use crate::redaction::{ELLIPSIS, AssertionValue, redact_value, redact_prose};
+use crate::redaction::{AssertionValue, ELLIPSIS, redact_prose, redact_value};
 
 /// Separates a failed assertion from the values that it read.
 const VALUES: &str = "` is false: ";
@@ -19,7 +19,10 @@ pub fn redact_message(message: &str) -> Option<String> {
 }
 
 /// Replaces the string values in a failed assertion's message. Returns `None` for other messages.
-pub fn replace_values(message: &str, with: impl Fn(AssertionValue<'_>) -> String) -> Option<String> {
+pub fn replace_values(
+    message: &str,
+    with: impl Fn(AssertionValue<'_>) -> String,
+) -> Option<String> {
     let (expression, values) = message.split_once(VALUES)?;
     let mut parts = values.split(TEXT);
     let mut before = parts.next()?;

@@ -27,8 +27,19 @@ const CAP_APIS_V1: &str = "apis:1";
 const CAP_APIS_V2: &str = "apis:2";
 
 /// All feature capabilities. Agents of the current version support every one.
-pub const FEATURES: [&str; 11] =
-    [CAP_APIS_V1, CAP_APIS_V2, CAP_FACTS_V2, CAP_CERTIFICATE_PERCENTAGE, CAP_DNS_SERVICE_RECORDS, CAP_DIGEST_AUTH, CAP_BODY_HASH, CAP_NODE_HEADER, CAP_EACH_ADDRESS, CAP_GRPC_METADATA, CAP_REDIRECTS_WITHIN];
+pub const FEATURES: [&str; 11] = [
+    CAP_APIS_V1,
+    CAP_APIS_V2,
+    CAP_FACTS_V2,
+    CAP_CERTIFICATE_PERCENTAGE,
+    CAP_DNS_SERVICE_RECORDS,
+    CAP_DIGEST_AUTH,
+    CAP_BODY_HASH,
+    CAP_NODE_HEADER,
+    CAP_EACH_ADDRESS,
+    CAP_GRPC_METADATA,
+    CAP_REDIRECTS_WITHIN,
+];
 
 impl MonitorSpec {
     /// Returns the subset of [`FEATURES`] that an agent needs to run this monitor.
@@ -36,30 +47,46 @@ impl MonitorSpec {
         let expect = &self.expect;
         let warn = &self.warn;
         let expected_percentage = expect.certificate_share.or(expect.chain_share);
-        let uses_percentages = expected_percentage.or(warn.certificate_share).or(warn.chain_share).is_some();
+        let uses_percentages =
+            expected_percentage.or(warn.certificate_share).or(warn.chain_share).is_some();
         let uses_service_records =
             matches!(self.dns.record, RecordType::Https | RecordType::Svcb | RecordType::Tlsa);
         let uses_digest_auth = matches!(self.http.auth, Some(Auth::Digest(_)));
         let has_newer_variables = |source: &String| {
-            Expression::parse(source, self.kind).is_ok_and(|expression| expression.newer_variables().next().is_some())
+            Expression::parse(source, self.kind)
+                .is_ok_and(|expression| expression.newer_variables().next().is_some())
         };
         let uses_newer_facts = self.assert.iter().any(has_newer_variables);
         let compares_bodies = self.agree.contains(&Aspect::Body);
 
-        [(CAP_CERTIFICATE_PERCENTAGE, uses_percentages), (CAP_DNS_SERVICE_RECORDS, uses_service_records), (CAP_DIGEST_AUTH, uses_digest_auth), (CAP_FACTS_V2, uses_newer_facts), (CAP_BODY_HASH, compares_bodies)]
-            .into_iter()
-            .chain([(CAP_NODE_HEADER, self.http.node_header.is_some()), (CAP_EACH_ADDRESS, self.network.each_address)])
-            .chain([(CAP_GRPC_METADATA, !self.grpc.metadata.is_empty()), (CAP_APIS_V1, self.requires_apis_v1())])
-            .chain([
-                (CAP_REDIRECTS_WITHIN, self.http.redirects_within.is_some()),
-                (CAP_APIS_V2, self.requires_apis_v2()),
-            ])
-            .filter_map(|(capability, needed)| needed.then_some(capability))
-            .collect()
+        [
+            (CAP_CERTIFICATE_PERCENTAGE, uses_percentages),
+            (CAP_DNS_SERVICE_RECORDS, uses_service_records),
+            (CAP_DIGEST_AUTH, uses_digest_auth),
+            (CAP_FACTS_V2, uses_newer_facts),
+            (CAP_BODY_HASH, compares_bodies),
+        ]
+        .into_iter()
+        .chain([
+            (CAP_NODE_HEADER, self.http.node_header.is_some()),
+            (CAP_EACH_ADDRESS, self.network.each_address),
+        ])
+        .chain([
+            (CAP_GRPC_METADATA, !self.grpc.metadata.is_empty()),
+            (CAP_APIS_V1, self.requires_apis_v1()),
+        ])
+        .chain([
+            (CAP_REDIRECTS_WITHIN, self.http.redirects_within.is_some()),
+            (CAP_APIS_V2, self.requires_apis_v2()),
+        ])
+        .filter_map(|(capability, needed)| needed.then_some(capability))
+        .collect()
     }
 
-#[deprecated(note = "renamed to `required_capabilities`")]
-pub fn needs(&self) -> BTreeSet<&'static str> { self.required_capabilities() }
+    #[deprecated(note = "renamed to `required_capabilities`")]
+    pub fn needs(&self) -> BTreeSet<&'static str> {
+        self.required_capabilities()
+    }
 
     fn requires_apis_v1(&self) -> bool {
         let is_oauth2_or_sigv4 = |auth: &Auth| matches!(auth, Auth::Oauth2(_) | Auth::AwsSigv4(_));
@@ -86,7 +113,11 @@ pub fn needs(&self) -> BTreeSet<&'static str> { self.required_capabilities() }
                 && self.http.body_limit != HttpOptions::default().body_limit)
             || !self.warn.headers.is_empty()
             || self.schemas().any(|(_, schema)| checks_formats(schema))
-            || self.flow.steps.iter().any(|step| step.link().is_some() || step.warn.schema.is_some())
+            || self
+                .flow
+                .steps
+                .iter()
+                .any(|step| step.link().is_some() || step.warn.schema.is_some())
     }
 
     fn flow_requires_apis_v1(&self) -> bool {
@@ -99,11 +130,16 @@ pub fn needs(&self) -> BTreeSet<&'static str> { self.required_capabilities() }
                 || step.auth.is_some()
                 || step.until.is_some()
                 || step.cleanup
-                || step.assert.iter().chain(step.take.values()).any(|source| expression_requires_apis_v1(source, Kind::Http))
+                || step
+                    .assert
+                    .iter()
+                    .chain(step.take.values())
+                    .any(|source| expression_requires_apis_v1(source, Kind::Http))
         })
     }
 }
 
 fn expression_requires_apis_v1(source: &str, kind: Kind) -> bool {
-    Expression::parse_value(source, kind).is_ok_and(|expression| expression.requires_apis_capability())
+    Expression::parse_value(source, kind)
+        .is_ok_and(|expression| expression.requires_apis_capability())
 }

@@ -1,7 +1,7 @@
 //! The `policy.failure_rate` option: the percentages of failed checks at which a monitor is
 //! degraded or down.
 
-use super::{Problems, Percentage};
+use super::{Percentage, Problems};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
@@ -42,7 +42,9 @@ impl Default for FailureThresholds {
     }
 }
 
-fn deserialize_threshold<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Percentage, D::Error> {
+fn deserialize_threshold<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Percentage, D::Error> {
     const ERROR_MESSAGE: &str = "must be a share of the checks in whole percent, such as \"10%\"";
     Percentage::deserialize(deserializer).map_err(|_| D::Error::custom(ERROR_MESSAGE))
 }
@@ -52,10 +54,18 @@ impl FailureRate {
         let Some(FailureThresholds { degraded, down }) = self.0 else { return };
         let degraded_field = "policy.failure_rate.degraded";
         let down_field = "policy.failure_rate.down";
-        problems.require(THRESHOLD_RANGE.contains(&degraded.0), degraded_field, "must be 5% to 90%");
+        problems.require(
+            THRESHOLD_RANGE.contains(&degraded.0),
+            degraded_field,
+            "must be 5% to 90%",
+        );
         problems.require(THRESHOLD_RANGE.contains(&down.0), down_field, "must be 5% to 90%");
         let is_in_order = degraded.0 <= down.0 || !THRESHOLD_RANGE.contains(&down.0);
-        problems.require(is_in_order, degraded_field, format!("must be at most {down_field} ({down})"));
+        problems.require(
+            is_in_order,
+            degraded_field,
+            format!("must be at most {down_field} ({down})"),
+        );
     }
 }
 
@@ -76,7 +86,8 @@ impl<'de> Deserialize<'de> for FailureRate {
 
 struct FailureRateVisitor;
 
-const EXPECTED_FORMAT: &str = "`false`, or shares such as {\"degraded\": \"5%\", \"down\": \"50%\"}";
+const EXPECTED_FORMAT: &str =
+    "`false`, or shares such as {\"degraded\": \"5%\", \"down\": \"50%\"}";
 
 impl<'de> Visitor<'de> for FailureRateVisitor {
     type Value = FailureRate;
@@ -122,4 +133,4 @@ mod schema {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{FailureThresholds as FailureShares};
+pub use self::FailureThresholds as FailureShares;

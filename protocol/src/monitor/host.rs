@@ -27,15 +27,18 @@ impl MonitorSpec {
         }
 
         let destination = &as_http(destination);
-        let url = parse_url(destination).or_else(|_| parse_endpoint(destination).map(|endpoint| endpoint.url));
+        let url = parse_url(destination)
+            .or_else(|_| parse_endpoint(destination).map(|endpoint| endpoint.url));
         match url.as_ref().ok().and_then(|url| url.host_str()) {
             Some(host) => host.to_owned(),
             None => destination.clone(),
         }
     }
 
-#[deprecated(note = "renamed to `connection_host`")]
-pub fn asked_host(&self) -> String { self.connection_host() }
+    #[deprecated(note = "renamed to `connection_host`")]
+    pub fn asked_host(&self) -> String {
+        self.connection_host()
+    }
 
     /// Returns the host and port of the monitor's first OAuth 2.0 token endpoint.
     pub fn token_server(&self) -> Option<String> {

@@ -9,11 +9,11 @@
 //! [`crate::probes`], which also explains how to add a kind.
 
 mod agree;
+mod capabilities;
 pub(crate) mod check;
 mod expect;
 mod failure_rate;
 mod host;
-mod capabilities;
 mod options;
 mod percentage;
 mod status;
@@ -40,11 +40,11 @@ use std::time::Duration;
 
 pub use crate::probes::Kind;
 pub use agree::Aspect;
+pub use capabilities::FEATURES;
 pub(crate) use check::Problems;
 pub(crate) use check::login::LoginRules;
 pub use expect::{Expect, Warn};
-pub use failure_rate::{FailureRate, FailureThresholds, FailureShares};
-pub use capabilities::FEATURES;
+pub use failure_rate::{FailureRate, FailureShares, FailureThresholds};
 pub(crate) use options::is_default;
 pub use options::{
     Auth, AwsSigv4, Basic, DnsOptions, DnsTransport, Family, Graphql, HttpOptions, HttpVersion,
@@ -66,7 +66,11 @@ pub struct MonitorSpec {
     #[serde(deserialize_with = "slugs")]
     pub name: String,
     /// A display name shown instead of `name`. A single line of up to 120 characters.
-    #[serde(default, deserialize_with = "deserialize_non_empty", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "deserialize_non_empty",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub title: Option<String>,
     #[serde(default)]
     pub kind: Kind,
@@ -152,7 +156,11 @@ pub struct MonitorSpec {
     #[serde(default, skip_serializing_if = "is_default")]
     pub trace: bool,
     /// URL template for viewing a trace, such as `https://jaeger.example.com/trace/{trace_id}`.
-    #[serde(default, deserialize_with = "deserialize_non_empty", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "deserialize_non_empty",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub trace_url: Option<String>,
     #[serde(default = "default_enabled")]
     pub enabled: bool,
@@ -173,7 +181,11 @@ pub fn normalise(document: &mut Document) {
 
 /// Converts a specification's JSON to the form sent to agents.
 pub fn to_agent_json(json: String) -> String {
-    if !CONTROL_PLANE_FIELDS.iter().chain(&CONTROL_PLANE_POLICY_FIELDS).any(|field| json.contains(field)) {
+    if !CONTROL_PLANE_FIELDS
+        .iter()
+        .chain(&CONTROL_PLANE_POLICY_FIELDS)
+        .any(|field| json.contains(field))
+    {
         return json;
     }
     let Ok(serde_json::Value::Object(mut fields)) = serde_json::from_str(&json) else {
@@ -230,13 +242,16 @@ impl Policy {
 }
 
 /// Deserialises a trimmed string, treating an empty string as `None`.
-fn deserialize_non_empty<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn deserialize_non_empty<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<String>, D::Error> {
     let line: Option<String> = trimmed(deserializer)?;
     Ok(line.filter(|line| !line.is_empty()))
 }
 
 fn deserialize_quorum<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quorum, D::Error> {
-    const ERROR_MESSAGE: &str = "must be `any`, `majority`, `all` or a number of regions, such as 2";
+    const ERROR_MESSAGE: &str =
+        "must be `any`, `majority`, `all` or a number of regions, such as 2";
     Quorum::deserialize(deserializer).map_err(|_| D::Error::custom(ERROR_MESSAGE))
 }
 
@@ -344,7 +359,8 @@ impl MonitorSpec {
     /// `problems`. Errors involving fields that failed to deserialise are omitted.
     pub fn check_with(&self, problems: Vec<FieldProblem>) -> Vec<FieldProblem> {
         let errors = self.check();
-        let is_independent = |problem: &FieldProblem| !check::depends_on_invalid_field(&problem.field, &problems);
+        let is_independent =
+            |problem: &FieldProblem| !check::depends_on_invalid_field(&problem.field, &problems);
         let errors = errors.into_iter().filter(is_independent).collect();
         json::merge_problems(problems, errors)
     }
@@ -361,8 +377,10 @@ impl MonitorSpec {
         self.timeout().0 + if needs_grace_period { CHECK_GRACE_PERIOD } else { Duration::ZERO }
     }
 
-#[deprecated(note = "renamed to `max_check_duration`")]
-pub fn longest_check(&self) -> Duration { self.max_check_duration() }
+    #[deprecated(note = "renamed to `max_check_duration`")]
+    pub fn longest_check(&self) -> Duration {
+        self.max_check_duration()
+    }
 
     /// Returns the credentials used by the monitor and its flow steps.
     pub fn credentials(&self) -> impl Iterator<Item = &Auth> {
@@ -387,8 +405,10 @@ pub fn longest_check(&self) -> Duration { self.max_check_duration() }
         self.http.verify && self.tls.verify
     }
 
-#[deprecated(note = "renamed to `verifies_certificates`")]
-pub fn verifies(&self) -> bool { self.verifies_certificates() }
+    #[deprecated(note = "renamed to `verifies_certificates`")]
+    pub fn verifies(&self) -> bool {
+        self.verifies_certificates()
+    }
 
     /// Returns the maximum age of a region's latest result before the region is considered to have
     /// no data.
@@ -402,16 +422,20 @@ pub fn verifies(&self) -> bool { self.verifies_certificates() }
         (self.kind, &self.target) == (other.kind, &other.target)
     }
 
-#[deprecated(note = "renamed to `has_same_target`")]
-pub fn has_target_of(&self, other: &Self) -> bool { self.has_same_target(other) }
+    #[deprecated(note = "renamed to `has_same_target`")]
+    pub fn has_target_of(&self, other: &Self) -> bool {
+        self.has_same_target(other)
+    }
 
     /// Returns `true` if the monitor runs in all regions.
     pub fn runs_in_all_regions(&self) -> bool {
         self.regions.iter().any(|region| region == "*")
     }
 
-#[deprecated(note = "renamed to `runs_in_all_regions`")]
-pub fn every_region(&self) -> bool { self.runs_in_all_regions() }
+    #[deprecated(note = "renamed to `runs_in_all_regions`")]
+    pub fn every_region(&self) -> bool {
+        self.runs_in_all_regions()
+    }
 }
 
 const DEFAULT_TIMEOUT: Span = Span::from_secs(10);
@@ -452,4 +476,4 @@ impl Default for Flap {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{to_agent_json as for_agents};
+pub use self::to_agent_json as for_agents;

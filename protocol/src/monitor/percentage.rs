@@ -28,7 +28,8 @@ impl Serialize for Percentage {
 
 impl<'de> Deserialize<'de> for Percentage {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(deserializer).map_err(|_| D::Error::custom(ERROR_MESSAGE))?;
+        let text =
+            String::deserialize(deserializer).map_err(|_| D::Error::custom(ERROR_MESSAGE))?;
         let percent = text.trim().strip_suffix('%').and_then(|percent| percent.trim().parse().ok());
         percent.map(Self).ok_or_else(|| D::Error::custom(ERROR_MESSAGE))
     }
@@ -45,14 +46,16 @@ const EXPIRY_FIELD_PAIRS: [(&str, &str); 2] =
 pub(super) fn move_percentages(document: &mut Document) {
     for section in ["expect", "warn"] {
         for (days_field, percentage_field) in EXPIRY_FIELD_PAIRS {
-            document.move_text(section, (days_field, percentage_field), |text| text.trim_end().ends_with('%'));
+            document.move_text(section, (days_field, percentage_field), |text| {
+                text.trim_end().ends_with('%')
+            });
         }
     }
 }
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{Percentage as Share};
+pub use self::Percentage as Share;
 
 #[cfg(test)]
 mod tests {

@@ -18,7 +18,8 @@ impl StatusRange {
     }
 }
 
-const ERROR_MESSAGE: &str = "must be a status such as 204, a range such as 200-299, or 2xx, within 100-599";
+const ERROR_MESSAGE: &str =
+    "must be a status such as 204, a range such as 200-299, or 2xx, within 100-599";
 
 impl std::str::FromStr for StatusRange {
     type Err = &'static str;
@@ -87,7 +88,8 @@ impl Visitor<'_> for RangeVisitor {
 
     fn visit_u64<E: de::Error>(self, code: u64) -> Result<StatusRange, E> {
         let code = u16::try_from(code).ok().filter(is_valid_status);
-        code.map(|code| StatusRange { first: code, last: code }).ok_or_else(|| E::custom(ERROR_MESSAGE))
+        code.map(|code| StatusRange { first: code, last: code })
+            .ok_or_else(|| E::custom(ERROR_MESSAGE))
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<StatusRange, E> {

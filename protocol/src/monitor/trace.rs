@@ -11,7 +11,9 @@ const PLACEHOLDERS: [&str; 3] = ["{trace_id}", "%7Btrace_id%7D", "%7btrace_id%7d
 
 /// Substitutes `trace_id` into a monitor's `trace_url` template.
 pub fn trace_link(template: &str, trace_id: &str) -> String {
-    PLACEHOLDERS.iter().fold(template.to_owned(), |link, placeholder| link.replace(placeholder, trace_id))
+    PLACEHOLDERS
+        .iter()
+        .fold(template.to_owned(), |link, placeholder| link.replace(placeholder, trace_id))
 }
 
 /// Returns `true` if a specification's JSON contains `trace: true`.
@@ -41,7 +43,8 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     );
 
     let step_headers = spec.flow.steps.iter().map(|step| &step.headers);
-    let headers = step_headers.chain([&spec.http.headers, &spec.websocket.headers, &spec.grpc.metadata]);
+    let headers =
+        step_headers.chain([&spec.http.headers, &spec.websocket.headers, &spec.grpc.metadata]);
     problems.require(
         !headers.flatten().any(|(name, _)| name.eq_ignore_ascii_case(TRACEPARENT)),
         "trace",

@@ -2,7 +2,7 @@
 //!
 //! They are transmitted and stored as encoded `wire::Details`, and returned by the API as JSON.
 
-use super::{ResponseHeader, Measurements, Reason, StepResult};
+use super::{Measurements, Reason, ResponseHeader, StepResult};
 use crate::limits::{MAX_ADDRESSES, MAX_STORED_DNS_ANSWERS};
 use crate::probes::{KindFacts, sanitise_detail};
 use crate::wire;
@@ -148,7 +148,11 @@ impl Details {
     /// Converts to the wire format, truncating strings and lists to their limits.
     pub fn to_wire(&self) -> wire::Details {
         wire::Details {
-            http_version: self.http.as_ref().map(|http| sanitise_detail(&http.version)).unwrap_or_default(),
+            http_version: self
+                .http
+                .as_ref()
+                .map(|http| sanitise_detail(&http.version))
+                .unwrap_or_default(),
             body_sha256: self
                 .http
                 .as_ref()
@@ -168,7 +172,12 @@ impl Details {
             }),
             dns: self.dns.as_ref().map(|dns| wire::DnsDetails {
                 rcode: sanitise_detail(&dns.rcode),
-                answers: dns.answers.iter().take(MAX_STORED_DNS_ANSWERS).map(|data| sanitise_detail(data)).collect(),
+                answers: dns
+                    .answers
+                    .iter()
+                    .take(MAX_STORED_DNS_ANSWERS)
+                    .map(|data| sanitise_detail(data))
+                    .collect(),
                 ttl_s: dns.ttl_s,
                 authoritative: dns.authoritative,
                 truncated: dns.truncated,
@@ -214,7 +223,12 @@ impl Details {
             }),
             dns: details.dns.as_ref().map(|dns| DnsFacts {
                 rcode: sanitise_detail(&dns.rcode),
-                answers: dns.answers.iter().take(MAX_STORED_DNS_ANSWERS).map(|data| sanitise_detail(data)).collect(),
+                answers: dns
+                    .answers
+                    .iter()
+                    .take(MAX_STORED_DNS_ANSWERS)
+                    .map(|data| sanitise_detail(data))
+                    .collect(),
                 ttl_s: dns.ttl_s,
                 authoritative: dns.authoritative,
                 truncated: dns.truncated,
@@ -231,7 +245,10 @@ impl Details {
             measurements: Measurements::from_wire(&details.measurements),
             steps: StepResult::from_wire(&details.steps),
             failed_addresses: (details.failed_addresses.iter().take(MAX_ADDRESSES))
-                .map(|failed| FailedAddress { address: sanitise_detail(&failed.address), reason: sanitise_detail(&failed.reason) })
+                .map(|failed| FailedAddress {
+                    address: sanitise_detail(&failed.address),
+                    reason: sanitise_detail(&failed.reason),
+                })
                 .collect(),
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! The agent removes cookies and secrets beforehand (see `agent/core/src/secrets/`).
 
-use crate::limits::{MAX_STORED_HEADERS, MAX_STORED_HEADER_BYTES};
+use crate::limits::{MAX_STORED_HEADER_BYTES, MAX_STORED_HEADERS};
 use crate::probes::sanitise_detail;
 use crate::wire;
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,9 @@ impl ResponseHeader {
             if kept.len() == MAX_STORED_HEADERS {
                 break;
             }
-            if let Some(remaining) = remaining_bytes.checked_sub(header.name.len() + header.value.len()) {
+            if let Some(remaining) =
+                remaining_bytes.checked_sub(header.name.len() + header.value.len())
+            {
                 remaining_bytes = remaining;
                 kept.push(header);
             }
@@ -41,7 +43,8 @@ impl ResponseHeader {
 
     /// Converts headers to the wire format, enforcing the limits.
     pub fn to_wire(headers: &[Self]) -> Vec<wire::AnswerHeader> {
-        let kept = Self::bounded(&mut headers.iter().map(|header| Self::new(&header.name, &header.value)));
+        let kept =
+            Self::bounded(&mut headers.iter().map(|header| Self::new(&header.name, &header.value)));
         kept.into_iter().map(|Self { name, value }| wire::AnswerHeader { name, value }).collect()
     }
 
@@ -53,7 +56,7 @@ impl ResponseHeader {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{ResponseHeader as AnswerHeader};
+pub use self::ResponseHeader as AnswerHeader;
 
 #[cfg(test)]
 mod tests {
@@ -66,8 +69,12 @@ mod tests {
 
         let long = ResponseHeader { name: "link".into(), value: "\u{e4}".repeat(5_000) };
         let encoded = ResponseHeader::to_wire(&[vec![long; 20], vec![short.clone()]].concat());
-        let bytes: usize = encoded.iter().map(|header| header.name.len() + header.value.len()).sum();
-        assert!((MAX_STORED_HEADER_BYTES / 2..=MAX_STORED_HEADER_BYTES).contains(&bytes), "{bytes}");
+        let bytes: usize =
+            encoded.iter().map(|header| header.name.len() + header.value.len()).sum();
+        assert!(
+            (MAX_STORED_HEADER_BYTES / 2..=MAX_STORED_HEADER_BYTES).contains(&bytes),
+            "{bytes}"
+        );
         assert_eq!(ResponseHeader::from_wire(&encoded).last(), Some(&short));
     }
 }

@@ -17,7 +17,8 @@ impl Measurements {
     /// Collects measurements, dropping any that are not finite or exceed the name length or count
     /// limits.
     pub fn new(numbers: impl IntoIterator<Item = (String, f64)>) -> Self {
-        let is_valid = |(name, value): &(String, f64)| name.len() <= MAX_NAME_BYTES && value.is_finite();
+        let is_valid =
+            |(name, value): &(String, f64)| name.len() <= MAX_NAME_BYTES && value.is_finite();
         Self(numbers.into_iter().filter(is_valid).take(MAX_MEASUREMENTS).collect())
     }
 
@@ -38,6 +39,10 @@ impl Measurements {
     }
 
     pub fn from_wire(measurements: &[wire::Measurement]) -> Self {
-        Self::new(measurements.iter().map(|measurement| (measurement.name.clone(), f64::from_bits(measurement.value))))
+        Self::new(
+            measurements
+                .iter()
+                .map(|measurement| (measurement.name.clone(), f64::from_bits(measurement.value))),
+        )
     }
 }

@@ -26,10 +26,10 @@ pub(crate) fn node_suffix(node: &str) -> String {
 /// was cut short.
 pub(crate) fn truncate_with_ellipsis(text: &str, max_bytes: usize) -> String {
     if text.len() <= max_bytes {
-text.to_owned()
-} else {
-format!("{}…", &text[..text.floor_char_boundary(max_bytes - '…'.len_utf8())])
-}
+        text.to_owned()
+    } else {
+        format!("{}…", &text[..text.floor_char_boundary(max_bytes - '…'.len_utf8())])
+    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Per-step results of a flow check.
 
-use crate::probes::sanitise_detail;
 use crate::probes::flow::MAX_FLOW_STEPS;
+use crate::probes::sanitise_detail;
 use crate::wire;
 use serde::Serialize;
 

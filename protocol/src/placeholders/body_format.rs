@@ -34,8 +34,10 @@ impl BodyFormat {
         }
     }
 
-#[deprecated(note = "renamed to `detect`")]
-pub fn of(request: &HttpOptions) -> Self { Self::detect(request) }
+    #[deprecated(note = "renamed to `detect`")]
+    pub fn of(request: &HttpOptions) -> Self {
+        Self::detect(request)
+    }
 
     /// Escapes `value` for inclusion in a body of this format.
     pub fn escape(self, value: &str) -> String {
@@ -62,7 +64,7 @@ pub fn of(request: &HttpOptions) -> Self { Self::detect(request) }
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{BodyFormat as BodyForm};
+pub use self::BodyFormat as BodyForm;
 
 #[cfg(test)]
 mod tests {

@@ -2,7 +2,7 @@
 
 mod body_format;
 
-pub use body_format::{BodyFormat, BodyForm};
+pub use body_format::{BodyForm, BodyFormat};
 
 use crate::date::utc;
 use crate::duration::Span;
@@ -81,7 +81,7 @@ pub fn time(name: &str, now_ms: i64) -> Option<String> {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{split_template as pieces, url_encode as in_url, expand_template as filled};
+pub use self::{expand_template as filled, split_template as pieces, url_encode as in_url};
 
 #[cfg(test)]
 mod tests {

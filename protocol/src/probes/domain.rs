@@ -62,8 +62,8 @@ impl Default for DomainOptions {
 
 fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let endpoint = parse_endpoint(&spec.target).ok().filter(|endpoint| endpoint.port.is_none());
-    let is_domain =
-        endpoint.is_some_and(|endpoint| endpoint.url.domain().is_some_and(|name| name.contains('.')));
+    let is_domain = endpoint
+        .is_some_and(|endpoint| endpoint.url.domain().is_some_and(|name| name.contains('.')));
     problems.require(is_domain, "target", "must be a domain, such as example.com");
 
     problems.require(
@@ -85,4 +85,4 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{EXPIRING as ENDS};
+pub use self::EXPIRING as ENDS;

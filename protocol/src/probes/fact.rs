@@ -58,7 +58,9 @@ impl FactInfo {
             (FactType::Number | FactType::Micros, wire::fact::Value::Number(number)) => {
                 Some(FactValue::Number(*number))
             }
-            (FactType::Text, wire::fact::Value::Text(text)) => Some(FactValue::Text(sanitise_detail(text))),
+            (FactType::Text, wire::fact::Value::Text(text)) => {
+                Some(FactValue::Text(sanitise_detail(text)))
+            }
             _ => None,
         }
     }

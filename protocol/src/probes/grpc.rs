@@ -46,7 +46,9 @@ pub struct GrpcOptions {
 
 /// Deserialises a service name. An empty name becomes `None`, because gRPC uses it to mean the
 /// whole server.
-fn deserialize_service<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn deserialize_service<'de, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<String>, D::Error> {
     crate::json::trimmed(deserializer)
         .map(|name: Option<String>| name.filter(|name| !name.is_empty()))
 }
@@ -59,9 +61,14 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
         let name = name.to_ascii_lowercase();
         let is_valid_name = !name.is_empty()
             && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
-        problems.require(is_valid_name, &field, "must have a name of letters, digits, `-`, `_` and `.`");
+        problems.require(
+            is_valid_name,
+            &field,
+            "must have a name of letters, digits, `-`, `_` and `.`",
+        );
 
-        let is_unreserved = !name.starts_with("grpc-") && !RESERVED_METADATA_KEYS.contains(&name.as_str());
+        let is_unreserved =
+            !name.starts_with("grpc-") && !RESERVED_METADATA_KEYS.contains(&name.as_str());
         problems.require(is_unreserved, &field, "must be absent, because gRPC sets it");
 
         let is_valid_value = (1..=MAX_SEND_BYTES).contains(&value.len())
@@ -76,9 +83,13 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let Some(service) = &spec.grpc.service else { return };
     let is_valid = (1..=MAX_SERVICE_BYTES).contains(&service.len())
         && service.bytes().all(|b| b.is_ascii_graphic());
-    problems.require(is_valid, "grpc.service", "must be the name of a service, such as shop.Checkout");
+    problems.require(
+        is_valid,
+        "grpc.service",
+        "must be the name of a service, such as shop.Checkout",
+    );
 }
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MAX_SERVICE_BYTES as SERVICE_BYTES};
+pub use self::MAX_SERVICE_BYTES as SERVICE_BYTES;

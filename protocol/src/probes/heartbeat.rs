@@ -70,7 +70,11 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
     for (field, text) in
         [("heartbeat.cron", &options.cron), ("heartbeat.time_zone", &options.time_zone)]
     {
-        problems.require(text.as_ref().is_none_or(is_valid_line), field, "must be 1 to 100 bytes on a line");
+        problems.require(
+            text.as_ref().is_none_or(is_valid_line),
+            field,
+            "must be 1 to 100 bytes on a line",
+        );
     }
     problems.require(
         options.cron.is_some() || options.time_zone.is_none(),
@@ -103,4 +107,4 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{RAN_TOO_LONG as LONG};
+pub use self::RAN_TOO_LONG as LONG;

@@ -123,4 +123,4 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{OFFSET_TOO_LARGE as TOO_FAR_OFF};
+pub use self::OFFSET_TOO_LARGE as TOO_FAR_OFF;

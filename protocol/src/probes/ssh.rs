@@ -44,7 +44,11 @@ pub struct SshOptions {
 
 fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let keys = &spec.ssh.host_keys;
-    problems.require(keys.len() <= MAX_HOST_KEYS, "ssh.host_keys", "must be at most 16 fingerprints");
+    problems.require(
+        keys.len() <= MAX_HOST_KEYS,
+        "ssh.host_keys",
+        "must be at most 16 fingerprints",
+    );
     for (index, key) in keys.iter().enumerate().take(MAX_HOST_KEYS) {
         let digest = key.strip_prefix("SHA256:").unwrap_or_default();
         let is_valid_digest = digest.len() == 43
@@ -59,4 +63,4 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MAX_HOST_KEYS as HOST_KEYS};
+pub use self::MAX_HOST_KEYS as HOST_KEYS;

@@ -53,7 +53,8 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
     for (field, text, max_bytes) in
         [("udp.send", &udp.send, MAX_SEND_BYTES), ("udp.expect", &udp.expect, MAX_PATTERN_BYTES)]
     {
-        let has_valid_length = text.as_ref().is_none_or(|text| (1..=max_bytes).contains(&text.len()));
+        let has_valid_length =
+            text.as_ref().is_none_or(|text| (1..=max_bytes).contains(&text.len()));
         problems.require(has_valid_length, field, format!("must be 1 to {max_bytes} bytes"));
     }
 
@@ -70,4 +71,4 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{UNEXPECTED_RESPONSE as OTHER_ANSWER};
+pub use self::UNEXPECTED_RESPONSE as OTHER_ANSWER;

@@ -48,11 +48,16 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
         ("websocket.send", &options.send, MAX_SEND_BYTES),
         ("websocket.expect", &options.expect, MAX_PATTERN_BYTES),
     ] {
-        let has_valid_length = text.as_ref().is_none_or(|text| (1..=max_bytes).contains(&text.len()));
+        let has_valid_length =
+            text.as_ref().is_none_or(|text| (1..=max_bytes).contains(&text.len()));
         problems.require(has_valid_length, field, format!("must be 1 to {max_bytes} bytes"));
     }
 
-    problems.require(options.headers.len() <= MAX_HEADERS, "websocket.headers", "must be at most 64");
+    problems.require(
+        options.headers.len() <= MAX_HEADERS,
+        "websocket.headers",
+        "must be at most 64",
+    );
     let is_token_char = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c);
     for (name, value) in options.headers.iter().take(MAX_HEADERS) {
         let is_valid = !name.is_empty()

@@ -20,7 +20,9 @@ pub(super) fn all_encodings(secret: &[u8]) -> Vec<Vec<u8>> {
 
     if let Ok(text) = std::str::from_utf8(secret) {
         encodings.extend(json_encodings(text).into_iter().map(String::into_bytes));
-        encodings.extend(HTML_ESCAPE_STYLES.iter().map(|escapes| escape_html(text, escapes).into_bytes()));
+        encodings.extend(
+            HTML_ESCAPE_STYLES.iter().map(|escapes| escape_html(text, escapes).into_bytes()),
+        );
         // The agent's own messages replace control characters with spaces.
         encodings.push(text.replace(char::is_control, " ").into_bytes());
     }
@@ -67,7 +69,11 @@ fn json_encodings(text: &str) -> Vec<String> {
     encodings.push(escape_unicode(minimal, |c| !c.is_ascii(), false));
     encodings.push(escape_unicode(&minimal.replace('/', "\\/"), |c| !c.is_ascii(), false));
     let escaped_quotes = minimal.replace("\\\"", "\\u0022");
-    encodings.push(escape_unicode(&escaped_quotes, |c| !c.is_ascii() || "<>&'+`".contains(c), true));
+    encodings.push(escape_unicode(
+        &escaped_quotes,
+        |c| !c.is_ascii() || "<>&'+`".contains(c),
+        true,
+    ));
     encodings
 }
 
@@ -147,7 +153,10 @@ mod tests {
             "a/b+c&amp;&lt;&quot;&#x27;\u{e9}\u{1f600}",
             "a&#x2F;b+c&amp;&lt;&quot;&#x27;\u{e9}\u{1f600}",
         ] {
-            assert!(encodings.iter().any(|encoding| encoding == expected), "{expected} in {encodings:#?}");
+            assert!(
+                encodings.iter().any(|encoding| encoding == expected),
+                "{expected} in {encodings:#?}"
+            );
         }
     }
 
@@ -156,7 +165,10 @@ mod tests {
         assert_eq!(percent_encode(b"a b/\xff~"), "a%20b%2F%FF~");
         assert_eq!(lowercase_escapes("A%2FB%20C%C3%A4Z"), "A%2fB%20C%c3%a4Z");
         assert_eq!(json_encodings("a\"b\\\n")[0], "a\\\"b\\\\\\n");
-        assert_eq!(escape_html("<a & \"b\">", &HTML_ESCAPE_STYLES[1]), "&lt;a &amp; &quot;b&quot;&gt;");
+        assert_eq!(
+            escape_html("<a & \"b\">", &HTML_ESCAPE_STYLES[1]),
+            "&lt;a &amp; &quot;b&quot;&gt;"
+        );
         assert_eq!(all_encodings(b"plain").len(), 2);
     }
 }

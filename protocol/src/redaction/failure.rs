@@ -1,7 +1,7 @@
 //! Redacts a failure's message and details without relying on the message's wording.
 
 use super::fields::text::spans;
-use super::message::{AssertionValue, redact_value, redact_prose};
+use super::message::{AssertionValue, redact_prose, redact_value};
 use super::{ELLIPSIS, Redactor};
 use crate::failure::{FailureDetails, FailureMessage, QuotedValue, Quotes};
 use crate::limits::MAX_MESSAGE_BYTES;
@@ -47,7 +47,8 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
         Quotes::Values(values) => {
             // In reverse, so that a replacement doesn't move the remaining ranges.
             for QuotedValue { path, range } in values.into_iter().rev() {
-                let value = AssertionValue { path: &path, text: &text[range.clone()], is_cut: false };
+                let value =
+                    AssertionValue { path: &path, text: &text[range.clone()], is_cut: false };
                 text.replace_range(range, &redact_value(value));
             }
         }

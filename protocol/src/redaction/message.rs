@@ -1,9 +1,9 @@
 //! Redacts secrets issued by a target from result messages.
 
-use super::response::redact_jwts;
-use super::response_secrets::{is_credential, is_status_value};
 use super::fields::span::replace_spans;
 use super::fields::{names, text};
+use super::response::redact_jwts;
+use super::response_secrets::{is_credential, is_status_value};
 use super::{MASK, redact_response};
 
 const COOKIE_ATTRIBUTES: [&str; 6] =
@@ -33,8 +33,9 @@ pub(crate) fn redact_value(AssertionValue { path, text, .. }: AssertionValue<'_>
 /// Redacts one segment of a `Set-Cookie` header. Cookie names and attributes are kept, because
 /// assertions test them.
 fn redact_cookie(part: &str) -> String {
-    let is_attribute =
-        |name: &str| COOKIE_ATTRIBUTES.iter().any(|attribute| name.trim().eq_ignore_ascii_case(attribute));
+    let is_attribute = |name: &str| {
+        COOKIE_ATTRIBUTES.iter().any(|attribute| name.trim().eq_ignore_ascii_case(attribute))
+    };
     match part.split_once('=') {
         Some((name, value)) if !is_attribute(name) => {
             format!("{name}={MASK}{}", &value[value.trim_end_matches([';', ',']).len()..])
@@ -49,10 +50,10 @@ pub(crate) fn redact_prose(prose: &str) -> String {
     let mask_word = |word: &str| {
         let trimmed = word.trim_matches(|c: char| !c.is_alphanumeric());
         if is_credential(trimmed) && !trimmed.contains(':') {
-word.replacen(trimmed, MASK, 1)
-} else {
-word.to_owned()
-}
+            word.replacen(trimmed, MASK, 1)
+        } else {
+            word.to_owned()
+        }
     };
     redact_jwts(&replace_spans(prose, &text::spans(prose, 0, false), |span| {
         prose[span.range.clone()].split_inclusive([' ', '"', ',', ';']).map(mask_word).collect()
@@ -61,7 +62,7 @@ word.to_owned()
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{AssertionValue as ShownValue};
+pub use self::AssertionValue as ShownValue;
 
 #[cfg(test)]
 mod tests {

@@ -13,19 +13,19 @@
 //!
 //! To shorten text for a message, use [`excerpt`], which marks the truncation point.
 
-mod response;
-mod response_secrets;
 mod encodings;
 mod failure;
 pub mod fields;
 mod message;
+mod response;
+mod response_secrets;
 mod row;
 
 pub use crate::legacy::{redact_message, replace_values};
-pub use response::{redact_response, redact_answer};
-pub use response_secrets::is_credential;
 pub use message::{AssertionValue, ShownValue};
-pub(crate) use message::{redact_value, redact_prose};
+pub(crate) use message::{redact_prose, redact_value};
+pub use response::{redact_answer, redact_response};
+pub use response_secrets::is_credential;
 pub use row::{redact_failed_row, redact_row, redact_sample};
 
 use crate::limits::MAX_HEADER_BYTES;
@@ -92,7 +92,9 @@ impl Redactor {
         for secret in secrets {
             let secret = secret.as_ref();
             if secret.len() >= MIN_SECRET_BYTES {
-                encoded_secrets.extend(encodings::all_encodings(&secret[..secret.len().min(MAX_SECRET_BYTES)]));
+                encoded_secrets.extend(encodings::all_encodings(
+                    &secret[..secret.len().min(MAX_SECRET_BYTES)],
+                ));
             }
         }
         Self { encoded_secrets, mask }
@@ -104,16 +106,20 @@ impl Redactor {
         String::from_utf8_lossy(&self.redact_bytes(text.as_bytes(), truncation_points)).into_owned()
     }
 
-#[deprecated(note = "renamed to `redact`")]
-pub fn text(&self, text: &str, truncation_points: &[usize]) -> String { self.redact(text, truncation_points) }
+    #[deprecated(note = "renamed to `redact`")]
+    pub fn text(&self, text: &str, truncation_points: &[usize]) -> String {
+        self.redact(text, truncation_points)
+    }
 
     /// Like [`Self::redact`], but for arbitrary bytes.
     pub fn redact_bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> {
         self.mask_ranges(text, &self.find_secrets(text, truncation_points))
     }
 
-#[deprecated(note = "renamed to `redact_bytes`")]
-pub fn bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> { self.redact_bytes(text, truncation_points) }
+    #[deprecated(note = "renamed to `redact_bytes`")]
+    pub fn bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> {
+        self.redact_bytes(text, truncation_points)
+    }
 
     /// Returns the ranges that contain secrets, sorted by start. The ranges may overlap.
     fn find_secrets(&self, text: &[u8], cuts: &[usize]) -> Vec<Range<usize>> {
@@ -157,8 +163,10 @@ pub fn bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> { self.
             }
         }
 
-        let is_secret_window = |window: &u128| text_windows.binary_search(window).is_ok_and(|index| is_secret[index]);
-        let matches = packed_windows(text).enumerate().filter(|(_, window)| is_secret_window(window));
+        let is_secret_window =
+            |window: &u128| text_windows.binary_search(window).is_ok_and(|index| is_secret[index]);
+        let matches =
+            packed_windows(text).enumerate().filter(|(_, window)| is_secret_window(window));
         matches.map(|(start, _)| start..start + MIN_FRAGMENT_BYTES).collect()
     }
 }
@@ -171,7 +179,12 @@ fn packed_windows(text: &[u8]) -> impl Iterator<Item = u128> {
 /// Appends to `matches` each occurrence of `secret`, and each prefix of it that ends at a
 /// truncation point. Every position is examined at most once, which bounds the running time for any
 /// input.
-fn find_secret(secret: &[u8], text: &[u8], truncation_points: &[usize], matches: &mut Vec<Range<usize>>) {
+fn find_secret(
+    secret: &[u8],
+    text: &[u8],
+    truncation_points: &[usize],
+    matches: &mut Vec<Range<usize>>,
+) {
     let Some(prefix) = secret.get(..MIN_SECRET_BYTES) else { return };
     let finder = memmem::Finder::new(prefix);
     let mut from = 0;
@@ -184,8 +197,11 @@ fn find_secret(secret: &[u8], text: &[u8], truncation_points: &[usize], matches:
 
         // Stop at the first truncation point that does not match, because no later one can match
         // either.
-        let first_point = truncation_points.partition_point(|point| *point < start + MIN_SECRET_BYTES);
-        let matching_points = truncation_points[first_point..].iter().take_while(|point| secret.starts_with(&text[start..**point]));
+        let first_point =
+            truncation_points.partition_point(|point| *point < start + MIN_SECRET_BYTES);
+        let matching_points = truncation_points[first_point..]
+            .iter()
+            .take_while(|point| secret.starts_with(&text[start..**point]));
         if let Some(end) = matching_points.last() {
             matches.push(start..*end);
             if *end == text.len() {
@@ -198,7 +214,10 @@ fn find_secret(secret: &[u8], text: &[u8], truncation_points: &[usize], matches:
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MIN_TOKEN_BYTES as SHORTEST_TOKEN, MIN_SECRET_BYTES as SHORTEST, MIN_FRAGMENT_BYTES as PIECE, MAX_SECRET_BYTES as LONGEST, is_non_sensitive_header as is_open_header};
+pub use self::{
+    MAX_SECRET_BYTES as LONGEST, MIN_FRAGMENT_BYTES as PIECE, MIN_SECRET_BYTES as SHORTEST,
+    MIN_TOKEN_BYTES as SHORTEST_TOKEN, is_non_sensitive_header as is_open_header,
+};
 
 #[cfg(test)]
 mod tests {

@@ -1,9 +1,9 @@
 //! Redacts secrets issued by a target from its response body.
 
 use super::MASK;
-use super::response_secrets::find_secrets;
 use super::fields::span::redact_spans;
 use super::fields::{MARKER, json};
+use super::response_secrets::find_secrets;
 
 /// Temporarily replaces the mask during scanning. A field name that an agent has partly masked
 /// might have indicated a secret, so the replacement is itself a sensitive name.
@@ -39,7 +39,7 @@ pub(super) fn redact_jwts(text: &str) -> String {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{redact_response as redact_answer};
+pub use self::redact_response as redact_answer;
 
 #[cfg(test)]
 mod tests {

@@ -36,9 +36,11 @@ const STATUS_WORDS: [&str; 23] = [
 ];
 /// Suffixes of names that introduce an error description rather than a secret, as in `KeyError` and
 /// `auth.js:120`.
-const ERROR_NAME_SUFFIXES: [&str; 8] = ["error", "errorkey", "exception", ".js", ".ts", ".py", ".go", ".java"];
+const ERROR_NAME_SUFFIXES: [&str; 8] =
+    ["error", "errorkey", "exception", ".js", ".ts", ".py", ".go", ".java"];
 /// Markup tokens that can appear between a name and its value.
-const MARKUP_TOKENS: [&str; 10] = ["34", "39", "content", "dd", "dt", "id", "quot", "td", "th", "value"];
+const MARKUP_TOKENS: [&str; 10] =
+    ["34", "39", "content", "dd", "dt", "id", "quot", "td", "th", "value"];
 /// Minimum length of a word that looks like a credential: `(with a digit, without a digit)`.
 const MIN_CREDENTIAL_BYTES: (usize, usize) = (8, 20);
 /// Minimum length of a credential that follows its name without `=` or `:`. It must also contain a
@@ -56,17 +58,20 @@ pub(super) fn find_secrets(body: &str) -> Vec<Span> {
     while let Some(span) = candidates.pop() {
         let start = span.range.start;
         let end = span.range.end;
-        let secret_end =
-            start + if rescans < MAX_RESCANS { secret_prefix_len(body, &span) } else { end - start };
+        let secret_end = start
+            + if rescans < MAX_RESCANS { secret_prefix_len(body, &span) } else { end - start };
         if secret_end < end {
             rescans += 1;
-            let to_absolute =
-                |inner: Span| Span { range: secret_end + inner.range.start..secret_end + inner.range.end, ..inner };
+            let to_absolute = |inner: Span| Span {
+                range: secret_end + inner.range.start..secret_end + inner.range.end,
+                ..inner
+            };
             if span.json {
-candidates.extend(fields::spans(&body[secret_end..end]).into_iter().map(to_absolute))
-} else {
-candidates.extend(text::spans(&body[secret_end..end], secret_end, false))
-}
+                candidates
+                    .extend(fields::spans(&body[secret_end..end]).into_iter().map(to_absolute))
+            } else {
+                candidates.extend(text::spans(&body[secret_end..end], secret_end, false))
+            }
         }
         secrets.extend((start < secret_end).then_some(Span { range: start..secret_end, ..span }));
     }
@@ -87,14 +92,16 @@ fn secret_prefix_len(body: &str, span: &Span) -> usize {
     }
 
     if !before.ends_with('>') && !value.starts_with(['"', '\'', '\\']) {
-        let terminators = ["<", "\">", "'>", "\" ", "\"}"].iter().filter_map(|terminator| value.find(terminator));
+        let terminators =
+            ["<", "\">", "'>", "\" ", "\"}"].iter().filter_map(|terminator| value.find(terminator));
         value = &value[..terminators.min().unwrap_or(value.len())];
     }
 
     let before = before.trim_end_matches(|c: char| !c.is_alphanumeric());
     let name = before.rsplit([' ', '"', '\n', '<', '>']).next().unwrap_or(before).to_lowercase();
     let is_sentence = value.trim().contains(' ') && !value.contains('=') && !name.contains("pass");
-    let is_explanation = is_sentence || ERROR_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix));
+    let is_explanation =
+        is_sentence || ERROR_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix));
     let has_credential = value.split([' ', ':']).any(is_credential);
     if is_status_value(value) || (is_explanation && !has_credential) { 0 } else { value.len() }
 }
@@ -131,7 +138,12 @@ fn find_undelimited_credentials(body: &str) -> Vec<Span> {
 pub fn is_credential(word: &str) -> bool {
     let (min_with_digit, min_without_digit) = MIN_CREDENTIAL_BYTES;
     let trimmed = word.trim_matches(|c: char| !c.is_alphanumeric());
-    trimmed.len() >= if trimmed.contains(|c: char| c.is_ascii_digit()) { min_with_digit } else { min_without_digit }
+    trimmed.len()
+        >= if trimmed.contains(|c: char| c.is_ascii_digit()) {
+            min_with_digit
+        } else {
+            min_without_digit
+        }
 }
 
 /// Returns `true` if `value` is one of [`STATUS_WORDS`], or is JSON in which every string is.
@@ -140,7 +152,9 @@ pub(super) fn is_status_value(value: &str) -> bool {
         match json {
             Value::String(text) => strings.push(text),
             Value::Array(items) => items.iter().for_each(|item| collect_strings(item, strings)),
-            Value::Object(fields) => fields.values().for_each(|value| collect_strings(value, strings)),
+            Value::Object(fields) => {
+                fields.values().for_each(|value| collect_strings(value, strings))
+            }
             _ => {}
         }
     }
@@ -148,6 +162,7 @@ pub(super) fn is_status_value(value: &str) -> bool {
     let json = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
     let mut strings = Vec::new();
     collect_strings(&json, &mut strings);
-    let is_status_word = |text: &&str| STATUS_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word));
+    let is_status_word =
+        |text: &&str| STATUS_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word));
     !strings.is_empty() && strings.iter().all(is_status_word)
 }

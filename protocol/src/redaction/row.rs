@@ -2,7 +2,7 @@
 
 use super::failure::redact_credentials;
 use super::message::redact_prose;
-use super::{ELLIPSIS, MASK, Redactor, MIN_TOKEN_BYTES, response_secrets, redact_response};
+use super::{ELLIPSIS, MASK, MIN_TOKEN_BYTES, Redactor, redact_response, response_secrets};
 use crate::failure::FailureMessage;
 use crate::legacy::redact_message;
 use crate::limits::{MAX_DETAIL_TEXT_BYTES, MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
@@ -39,7 +39,8 @@ fn redact_fields(row: &mut ResultRow, failure: Option<&mut FailureMessage>) {
         if let Some(failure) = failure {
             redactor.redact_failure(failure);
         }
-        let truncation_points: Vec<usize> = row.message.match_indices(ELLIPSIS).map(|(index, _)| index).collect();
+        let truncation_points: Vec<usize> =
+            row.message.match_indices(ELLIPSIS).map(|(index, _)| index).collect();
         row.message = redactor.redact(&row.message, &truncation_points);
         row.sample = redactor.redact_bytes(&row.sample, &[row.sample.len()]).into();
         for header in row.details.iter_mut().flat_map(|details| &mut details.headers) {

@@ -91,7 +91,8 @@ impl SchemaGraph {
         // expensive even for the smallest response.
         let graph = Self(nodes);
         let mut counter = StepCounter::new(MAX_SCHEMA_STEPS);
-        let completed = (0..graph.0.len()).try_for_each(|index| counter.visit(&graph, index, &Value::Null, 0));
+        let completed =
+            (0..graph.0.len()).try_for_each(|index| counter.visit(&graph, index, &Value::Null, 0));
         completed.map(|()| graph).ok_or(SchemaError::TooMuchWork)
     }
 
@@ -108,7 +109,12 @@ impl SchemaGraph {
         self.node_cost_bound(0, MAX_BOUND_DEPTH, &mut vec![None; self.0.len()])
     }
 
-    fn node_cost_bound(&self, index: usize, remaining_depth: usize, cache: &mut [Option<CostBound>]) -> Option<CostBound> {
+    fn node_cost_bound(
+        &self,
+        index: usize,
+        remaining_depth: usize,
+        cache: &mut [Option<CostBound>],
+    ) -> Option<CostBound> {
         if let Some(bound) = cache[index] {
             return (bound.depth <= remaining_depth).then_some(bound);
         }
@@ -132,7 +138,8 @@ impl SchemaGraph {
 
         // Take the maximum, because each byte belongs to only one of: the value itself, a property
         // or an item.
-        let max_cost = (node.base_steps + node.text_steps).max(property_cost).max(total_cost(&node.per_item)?);
+        let max_cost =
+            (node.base_steps + node.text_steps).max(property_cost).max(total_cost(&node.per_item)?);
         let steps_per_byte = max_cost.checked_add(total_cost(&node.in_place)?)?;
         cache[index] = Some(CostBound { steps_per_byte, depth: max_depth + 1 });
         cache[index]
@@ -151,13 +158,15 @@ impl<'a> GraphBuilder<'a> {
     /// an array of schemas.
     fn intern_children(&mut self, schema: &'a Value, keywords: &[&str]) -> Vec<usize> {
         let values = keywords.iter().filter_map(|keyword| schema.get(keyword));
-        let children =
-            values.flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+        let children = values
+            .flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
         children.map(|child| self.intern(child)).collect()
     }
 
     fn build_node(&mut self, schema: &'a Value) -> Result<Node, SchemaError> {
-        if let Some(keyword) = DYNAMIC_REF_KEYWORDS.into_iter().find(|keyword| schema.get(keyword).is_some()) {
+        if let Some(keyword) =
+            DYNAMIC_REF_KEYWORDS.into_iter().find(|keyword| schema.get(keyword).is_some())
+        {
             return Err(SchemaError::Keyword(keyword));
         }
 
@@ -170,7 +179,9 @@ impl<'a> GraphBuilder<'a> {
             properties: entries("properties")
                 .map(|(name, child)| (name.clone(), self.intern(child)))
                 .collect(),
-            additional_properties: schema.get("additionalProperties").map(|child| self.intern(child)),
+            additional_properties: schema
+                .get("additionalProperties")
+                .map(|child| self.intern(child)),
             per_property: self.intern_children(schema, &PROPERTY_KEYWORDS),
             per_item: self.intern_children(schema, &ITEM_KEYWORDS),
         };
@@ -205,8 +216,9 @@ impl<'a> GraphBuilder<'a> {
     }
 
     fn resolve(&self, reference: &str) -> Result<&'a Value, SchemaError> {
-        let pointer =
-            reference.strip_prefix('#').map(|fragment| percent_decode_str(fragment).decode_utf8_lossy());
+        let pointer = reference
+            .strip_prefix('#')
+            .map(|fragment| percent_decode_str(fragment).decode_utf8_lossy());
         let target = pointer.and_then(|pointer| self.root.pointer(&pointer));
         match target {
             _ if self.has_inner_id => Err(SchemaError::InnerId),
@@ -234,7 +246,13 @@ impl StepCounter {
         Self { steps: 0, max_steps, max_depth_seen: 0 }
     }
 
-    fn visit(&mut self, graph: &SchemaGraph, index: usize, value: &Value, depth: usize) -> Option<()> {
+    fn visit(
+        &mut self,
+        graph: &SchemaGraph,
+        index: usize,
+        value: &Value,
+        depth: usize,
+    ) -> Option<()> {
         let node = &graph.0[index];
         let string_cost = |string: &str| node.text_steps * string.len() as u64 / 32;
         self.steps += node.base_steps + value.as_str().map_or(0, string_cost);
@@ -291,7 +309,10 @@ mod tests {
                 let mut counter = StepCounter::new(MAX_SCHEMA_STEPS);
                 counter.visit(&graph, 0, instance, 0).unwrap();
                 let max_steps = bound.steps_per_byte * instance.to_string().len() as u64;
-                assert!(counter.steps <= max_steps && counter.max_depth_seen < bound.depth, "{schema} {instance}");
+                assert!(
+                    counter.steps <= max_steps && counter.max_depth_seen < bound.depth,
+                    "{schema} {instance}"
+                );
             }
         }
     }

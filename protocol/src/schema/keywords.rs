@@ -30,31 +30,40 @@ pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
     while let Some((schema, pointer)) = stack.pop() {
         for (keyword, value) in schema.as_object().into_iter().flatten() {
             match value {
-                Value::Array(list) if is_listed(SUBSCHEMA_KEYWORDS, keyword) => stack.extend(
-                    list.iter()
-                        .enumerate()
-                        .map(|(index, subschema)| (subschema, format!("{pointer}/{keyword}/{index}"))),
-                ),
+                Value::Array(list) if is_listed(SUBSCHEMA_KEYWORDS, keyword) => {
+                    stack.extend(list.iter().enumerate().map(|(index, subschema)| {
+                        (subschema, format!("{pointer}/{keyword}/{index}"))
+                    }))
+                }
                 _ if is_listed(SUBSCHEMA_KEYWORDS, keyword) => {
                     stack.push((value, format!("{pointer}/{keyword}")))
                 }
                 Value::Object(subschemas) if is_listed(SCHEMA_MAP_KEYWORDS, keyword) => stack
-                    .extend(subschemas.iter().map(|(name, subschema)| (subschema, format!("{pointer}/{keyword}/{name}")))),
+                    .extend(subschemas.iter().map(|(name, subschema)| {
+                        (subschema, format!("{pointer}/{keyword}/{name}"))
+                    })),
                 _ if is_listed(LEAF_KEYWORDS, keyword) || keyword.starts_with("x-") => {}
                 _ => drop(unknown.entry(keyword.as_str()).or_insert_with(|| pointer.clone())),
             }
         }
     }
 
-    unknown.into_iter().take(MAX_REPORTED_KEYWORDS).map(|(keyword, pointer)| format_warning(keyword, &pointer)).collect()
+    unknown
+        .into_iter()
+        .take(MAX_REPORTED_KEYWORDS)
+        .map(|(keyword, pointer)| format_warning(keyword, &pointer))
+        .collect()
 }
 
 fn format_warning(keyword: &str, pointer: &str) -> String {
     let name = excerpt(keyword, MAX_EXCERPT_CHARS);
     let pointer = excerpt(pointer, MAX_EXCERPT_CHARS);
-    let known: Vec<&str> =
-        [SUBSCHEMA_KEYWORDS, SCHEMA_MAP_KEYWORDS, LEAF_KEYWORDS].iter().flat_map(|keywords| keywords.split(' ')).collect();
-    let hint = crate::json::closest_match(&name, &known).map(|word| format!("; did you mean `{word}`?"));
+    let known: Vec<&str> = [SUBSCHEMA_KEYWORDS, SCHEMA_MAP_KEYWORDS, LEAF_KEYWORDS]
+        .iter()
+        .flat_map(|keywords| keywords.split(' '))
+        .collect();
+    let hint =
+        crate::json::closest_match(&name, &known).map(|word| format!("; did you mean `{word}`?"));
     let hint = hint.unwrap_or_default();
     format!("has the unknown keyword `{name}` at {pointer}, which checks nothing{hint}")
 }

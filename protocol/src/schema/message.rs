@@ -21,7 +21,8 @@ pub(super) fn describe_error(error: &ValidationError<'_, '_>) -> String {
     let shorten = |name: Option<&str>| excerpt(name.unwrap_or_default(), MAX_NAME_CHARS);
     match &cause.kind {
         ErrorKind::Type { got, want } => {
-            let expected: Vec<String> = want.iter().map(|json_type| json_type.to_string()).collect();
+            let expected: Vec<String> =
+                want.iter().map(|json_type| json_type.to_string()).collect();
             format!("{path} is {got}, expected {} (type)", expected.join(" or "))
         }
         ErrorKind::Required { want } => {
@@ -43,15 +44,19 @@ pub(super) fn describe_error(error: &ValidationError<'_, '_>) -> String {
 /// was closest to matching.
 ///
 /// Ties are broken deterministically, so the same response always produces the same message.
-fn most_specific_cause<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>) -> &'e ValidationError<'s, 'v> {
+fn most_specific_cause<'e, 's, 'v>(
+    error: &'e ValidationError<'s, 'v>,
+) -> &'e ValidationError<'s, 'v> {
     let depth = |error: &ValidationError<'_, '_>| error.instance_location.tokens.len();
     let is_union = matches!(error.kind, ErrorKind::AnyOf | ErrorKind::OneOf(_));
     let causes = || error.causes.iter().filter(|child| !super::rounding::is_rounding_error(child));
 
     let distance = |child| if is_union { count_tag_mismatches(child, depth(error) + 1) } else { 0 };
     let min_distance = causes().map(distance).min();
-    let nearest =
-        causes().filter(|child| Some(distance(child)) == min_distance).map(most_specific_cause).min_by_key(|child| {
+    let nearest = causes()
+        .filter(|child| Some(distance(child)) == min_distance)
+        .map(most_specific_cause)
+        .min_by_key(|child| {
             (
                 std::cmp::Reverse(depth(child)),
                 matches!(child.kind, ErrorKind::Type { .. }),

@@ -3,19 +3,19 @@
 //! Validation is performed by the `boon` crate, which has no cost limit, so `cost.rs` estimates the
 //! number of steps beforehand.
 
+mod cost;
 mod keywords;
 mod message;
 mod patterns;
 mod rounding;
-mod cost;
 
 use crate::failure::Observed;
 use crate::limits::{MAX_SCHEMA_BYTES, MAX_SCHEMA_STEPS};
 use boon::{CompileError, Compiler, SchemaIndex, Schemas, SchemeUrlLoader};
+use cost::{CostBound, SchemaGraph};
 pub(crate) use keywords::unknown_keywords;
 pub use patterns::is_pattern;
 use serde_json::Value;
-use cost::{CostBound, SchemaGraph};
 
 /// The URI under which the schema is registered with the compiler. It is never fetched.
 const SCHEMA_URI: &str = "urn:hyperverge:schema";
@@ -97,19 +97,33 @@ impl Schema {
         self.validate_with_budget(instance, usize::MAX, MAX_SCHEMA_STEPS)
     }
 
-#[deprecated(note = "renamed to `validate`")]
-pub fn judge(&self, instance: &Value) -> Result<(), String> { self.validate(instance) }
+    #[deprecated(note = "renamed to `validate`")]
+    pub fn judge(&self, instance: &Value) -> Result<(), String> {
+        self.validate(instance)
+    }
 
     /// Like [`Self::validate`], but limited to `max_steps`.
     ///
     /// `source_len` is an upper bound on the length of the instance's JSON text, which enables a
     /// fast path for small responses.
-    pub fn validate_with_budget(&self, instance: &Value, source_len: usize, max_steps: u64) -> Result<(), String> {
+    pub fn validate_with_budget(
+        &self,
+        instance: &Value,
+        source_len: usize,
+        max_steps: u64,
+    ) -> Result<(), String> {
         self.verify(instance, source_len, max_steps).map_err(|violation| violation.to_string())
     }
 
-#[deprecated(note = "renamed to `validate_with_budget`")]
-pub fn judge_parsed(&self, instance: &Value, source_len: usize, max_steps: u64) -> Result<(), String> { self.validate_with_budget(instance, source_len, max_steps) }
+    #[deprecated(note = "renamed to `validate_with_budget`")]
+    pub fn judge_parsed(
+        &self,
+        instance: &Value,
+        source_len: usize,
+        max_steps: u64,
+    ) -> Result<(), String> {
+        self.validate_with_budget(instance, source_len, max_steps)
+    }
 
     /// Like [`Self::validate_with_budget`], but returns a structured error.
     pub fn verify(&self, answer: &Value, bytes: usize, steps: u64) -> Result<(), Observed> {
@@ -143,4 +157,4 @@ fn map_compile_error(error: CompileError) -> SchemaError {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{SchemaError as SchemaRule};
+pub use self::SchemaError as SchemaRule;

@@ -16,7 +16,9 @@ pub(super) fn is_rounding_error(error: &ValidationError<'_, '_>) -> bool {
         ErrorKind::Group
         | ErrorKind::Schema { .. }
         | ErrorKind::Reference { .. }
-        | ErrorKind::AllOf => !error.causes.is_empty() && error.causes.iter().all(is_rounding_error),
+        | ErrorKind::AllOf => {
+            !error.causes.is_empty() && error.causes.iter().all(is_rounding_error)
+        }
         _ => false,
     }
 }

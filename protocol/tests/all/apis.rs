@@ -43,7 +43,11 @@ fn apis_capability_is_required_only_for_newer_options() {
         (json!({ "http": { "method": "POST", "body": "{{uuid}}" } }), false),
         (json!({ "assert": ["[1].all(now, now > 0)"] }), false),
     ] {
-        assert_eq!(parse_monitor(fields.clone()).unwrap().required_capabilities().contains("apis:1"), is_required, "{fields}");
+        assert_eq!(
+            parse_monitor(fields.clone()).unwrap().required_capabilities().contains("apis:1"),
+            is_required,
+            "{fields}"
+        );
     }
 }
 
@@ -57,7 +61,10 @@ fn validation_errors_identify_field() {
 
     for (fields, field) in [
         (flow_with_step(json!({ "url": "https://b.example/" })), "flow.steps[0].path"),
-        (flow_with_step(json!({ "path": "", "url": "https://{{uuid}}.example/" })), "flow.steps[0].url"),
+        (
+            flow_with_step(json!({ "path": "", "url": "https://{{uuid}}.example/" })),
+            "flow.steps[0].url",
+        ),
         (flow_with_step(json!({ "assert": ["values.id == 1"] })), "flow.steps[0].assert[0]"),
         (flow_with_step(json!({ "until": "true", "every": "1m" })), "flow.steps[0].every"),
         (
@@ -78,8 +85,8 @@ fn expressions_support_times_values_and_string_functions() {
     let observation = Observation::new(Outcome::Ok, None, "");
     let values = json!({ "id": 7 });
     let body = br#"{"id": 7, "html": "<i name=\"csrf\" value=\"a/b\">"}"#;
-    let facts =
-        Facts::new(&observation, &[], body, false, 1_767_225_600_000).with_values(values.as_object());
+    let facts = Facts::new(&observation, &[], body, false, 1_767_225_600_000)
+        .with_values(values.as_object());
 
     for source in [
         "now == timestamp('2026-01-01T01:00:00+01:00') && now == timestamp('2026-01-01')",

@@ -94,9 +94,15 @@ fn server_must_match_transport() {
     }
     assert_rejected(server("http://dns.example.net/q", "https"), "dns.server must be an https URL");
     for url in ["https://dns.example.net/q{?dns}", "https://dns.example.net/q?dns=1"] {
-        assert_rejected(server(url, "https"), "dns.server must be a URL without a query or a template");
+        assert_rejected(
+            server(url, "https"),
+            "dns.server must be a URL without a query or a template",
+        );
     }
-    assert_rejected(server("169.254.169.254", "udp"), "dns.server must not be a cloud metadata service");
+    assert_rejected(
+        server("169.254.169.254", "udp"),
+        "dns.server must not be a cloud metadata service",
+    );
     assert_rejected(server("a:0", "udp"), "dns.server must have a port of 1 to 65535");
     assert_rejected(server(&"a".repeat(2_049), "udp"), "dns.server must be at most 2048 bytes");
 
@@ -131,7 +137,10 @@ fn invalid_dns_expectations_are_rejected() {
             "expect.rcode[0] must be a response code in capital letters, such as NOERROR or NXDOMAIN",
         );
     }
-    assert_rejected(expect(json!({ "rcode": ["NOERROR", "NOERROR"] })), "expect.rcode[1] must not repeat");
+    assert_rejected(
+        expect(json!({ "rcode": ["NOERROR", "NOERROR"] })),
+        "expect.rcode[1] must not repeat",
+    );
     assert_rejected(
         expect(json!({ "rcode": vec!["NOERROR"; 33] })),
         "expect.rcode must be at most 32 codes",

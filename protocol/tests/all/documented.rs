@@ -37,7 +37,8 @@ fn documented_assertions_compile() {
             let source = rest.strip_suffix("` |")?;
             kinds.split(", ").any(|label| label == kind_label).then_some(source)
         });
-        let block_examples = code_blocks(&text, "cel").filter(|_| kind == Kind::Http).flat_map(str::lines);
+        let block_examples =
+            code_blocks(&text, "cel").filter(|_| kind == Kind::Http).flat_map(str::lines);
 
         let mut examples = table_examples.chain(block_examples).peekable();
         assert!(examples.peek().is_some(), "the page shows none for {kind_label}");

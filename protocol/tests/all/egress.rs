@@ -1,6 +1,8 @@
 //! Tests the egress rules against known SSRF filter bypasses.
 
-use hyperverge_protocol::egress::{EgressViolation, Destination, EgressPolicy, UrlError, parse_url};
+use hyperverge_protocol::egress::{
+    Destination, EgressPolicy, EgressViolation, UrlError, parse_url,
+};
 use proptest::prelude::*;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -314,7 +316,8 @@ fn localhost_resolves_to_allowed_loopback_addresses() {
 
 #[test]
 fn policy_deserialises_from_toml() {
-    let parsed: EgressPolicy = toml::from_str("allow = [\"10.0.0.0/8\", \"::1\"]").expect("a policy");
+    let parsed: EgressPolicy =
+        toml::from_str("allow = [\"10.0.0.0/8\", \"::1\"]").expect("a policy");
     assert_eq!(parsed, policy(&["10.0.0.0/8", "::1"]));
     let host_bits: EgressPolicy = toml::from_str("allow = [\"10.0.0.1/8\"]").expect("a policy");
     assert_eq!(host_bits, policy(&["10.0.0.0/8"]));

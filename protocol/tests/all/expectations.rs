@@ -205,7 +205,13 @@ fn invalid_header_patterns_are_rejected() {
             json!({ "X-A": ".", "x-a": "." }),
             "expect.headers.x-a must not repeat a header in other letters",
         ),
-        (Kind::Http, "expect", "headers", too_many_headers, "expect.headers must be at most 64 headers"),
+        (
+            Kind::Http,
+            "expect",
+            "headers",
+            too_many_headers,
+            "expect.headers must be at most 64 headers",
+        ),
     ]);
 }
 
@@ -283,8 +289,10 @@ fn expectations_for_other_kinds_are_rejected() {
     for (section, field, value, supported_kind) in fields {
         for kind in Kind::ALL {
             let errors = errors_with_field(kind, section, field, &value);
-            let expected =
-                format!("{section}.{field} must be absent unless kind is {}", supported_kind.as_str());
+            let expected = format!(
+                "{section}.{field} must be absent unless kind is {}",
+                supported_kind.as_str()
+            );
             assert_eq!(
                 errors.contains(&expected),
                 kind != supported_kind,
@@ -310,8 +318,13 @@ fn sections_for_other_kinds_are_rejected() {
     for (section, value, supported_kind) in sections {
         for kind in Kind::ALL {
             let errors = errors_with_field(kind, section, "", &value);
-            let expected = format!("{section} must be absent unless kind is {}", supported_kind.as_str());
-            assert_eq!(errors.contains(&expected), kind != supported_kind, "{kind:?} {section}: {errors:?}");
+            let expected =
+                format!("{section} must be absent unless kind is {}", supported_kind.as_str());
+            assert_eq!(
+                errors.contains(&expected),
+                kind != supported_kind,
+                "{kind:?} {section}: {errors:?}"
+            );
         }
     }
 }
@@ -447,14 +460,17 @@ fn patterns_share_one_budget_per_monitor() {
                 as written and 1 MiB compiled";
     let http_errors = |expect: Value, assert: Value| {
         let target = "https://example.com";
-        validation_errors(json!({ "name": "a", "target": target, "expect": expect, "assert": assert }))
+        validation_errors(
+            json!({ "name": "a", "target": target, "expect": expect, "assert": assert }),
+        )
     };
     let headers = |count: usize, pattern: &str| {
         let header = |n| (format!("x-{n:02}"), json!(pattern));
         Value::from((0..count).map(header).collect::<serde_json::Map<_, _>>())
     };
 
-    let within_budget = http_errors(json!({ "headers": headers(63, "a+"), "body_regex": "a" }), json!([]));
+    let within_budget =
+        http_errors(json!({ "headers": headers(63, "a+"), "body_regex": "a" }), json!([]));
     assert_eq!(within_budget, Vec::<String>::new());
 
     let matches = "response.body.matches('a') || response.body.matches('b')";

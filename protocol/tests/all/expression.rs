@@ -1,6 +1,6 @@
 //! Tests for assertion evaluation, failure messages and compile-time limits.
 
-use hyperverge_protocol::expression::{Expression, Facts, CompileError, ResponseUsage};
+use hyperverge_protocol::expression::{CompileError, Expression, Facts, ResponseUsage};
 use hyperverge_protocol::limits;
 use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::outcome::{
@@ -137,9 +137,13 @@ fn failure_message_includes_expression_and_values() {
         format!(r#"{{"a": "{}\n\u0007"}}"#, "x".repeat(10_000)).as_bytes(),
     )
     .expect_err("false");
-    assert!(truncated_message.len() < 200 && truncated_message.ends_with("x\u{2026}\""), "{truncated_message}");
+    assert!(
+        truncated_message.len() < 200 && truncated_message.ends_with("x\u{2026}\""),
+        "{truncated_message}"
+    );
 
-    let control_char_result = evaluate_with_body(r#"response.json().a == "b""#, br#"{"a": "\u001b[31m\n"}"#);
+    let control_char_result =
+        evaluate_with_body(r#"response.json().a == "b""#, br#"{"a": "\u001b[31m\n"}"#);
     assert!(!control_char_result.expect_err("false").contains(char::is_control));
 }
 
@@ -158,7 +162,10 @@ fn evaluation_errors_have_readable_messages() {
         error_detail("response.json().items[2].ok"),
         "response.json().items has no element 2, it holds 2"
     );
-    assert_eq!(error_detail("response.json().count > 'a'"), "`>` does not apply to a number and a text");
+    assert_eq!(
+        error_detail("response.json().count > 'a'"),
+        "`>` does not apply to a number and a text"
+    );
     assert_eq!(
         error_detail("response.json().status + 1 == 2"),
         "`+` does not apply to a text and a number"
@@ -189,10 +196,16 @@ fn evaluation_errors_have_readable_messages() {
         error_detail("int(response.json().status) == 1"),
         "`int` does not apply to a text that is no number"
     );
-    assert_eq!(error_detail("size(response.json().count) == 1"), "`size` does not apply to a number");
+    assert_eq!(
+        error_detail("size(response.json().count) == 1"),
+        "`size` does not apply to a number"
+    );
 
     let html_error = evaluate_with_body("response.json().a == 1", b"<html>").expect_err("no JSON");
-    assert!(html_error.contains("has no value: the body is not JSON (expected value"), "{html_error}");
+    assert!(
+        html_error.contains("has no value: the body is not JSON (expected value"),
+        "{html_error}"
+    );
 
     let nested_body = vec![b'['; 90_000];
     let depth_error = evaluate_with_body("response.json().a == 1", &nested_body).expect_err("deep");
@@ -201,9 +214,11 @@ fn evaluation_errors_have_readable_messages() {
     let observation = sample_observation();
     let body = b"{\"a\":";
     let expression = Expression::parse("response.json().a == 1", Kind::Http).expect("good");
-    let truncation_error = expression.check(&Facts::new(&observation, &[], body, true, 0)).expect_err("cut");
+    let truncation_error =
+        expression.check(&Facts::new(&observation, &[], body, true, 0)).expect_err("cut");
     assert!(
-        truncation_error.ends_with("the body is longer than what was read of it; raise `http.body_limit`"),
+        truncation_error
+            .ends_with("the body is longer than what was read of it; raise `http.body_limit`"),
         "{truncation_error}"
     );
 }
@@ -214,7 +229,10 @@ fn dns_icmp_and_tcp_facts_are_available() {
         let mut observation = Observation::new(Outcome::Ok, None, "");
         *observation.details_mut() = details;
         let expression = Expression::parse(source, kind).expect(source);
-        assert_eq!(expression.check(&Facts::new(&observation, &[], b"220 ready", false, 0)), Ok(()));
+        assert_eq!(
+            expression.check(&Facts::new(&observation, &[], b"220 ready", false, 0)),
+            Ok(())
+        );
     };
 
     let dns = DnsFacts {
@@ -241,7 +259,8 @@ fn dns_icmp_and_tcp_facts_are_available() {
     );
 
     assert_passes(Kind::Tcp, r#"tcp.received.startsWith("220 ")"#, Details::default());
-    let error_for_kind = |kind| Expression::parse("response.status == 200", kind).expect_err("refused");
+    let error_for_kind =
+        |kind| Expression::parse("response.status == 200", kind).expect_err("refused");
     assert_eq!(
         error_for_kind(Kind::Icmp).to_string(),
         "must not use `response.status`, which kind icmp does not have"
@@ -253,7 +272,8 @@ fn invalid_expressions_return_specific_errors() {
     assert_eq!(compile_error(""), "must be 1 to 1024 bytes");
     assert_eq!(compile_error(&" ".repeat(1_025)), "must be 1 to 1024 bytes");
     assert!(
-        compile_error("response.status ==").starts_with("must be an expression in CEL (line 1, column")
+        compile_error("response.status ==")
+            .starts_with("must be an expression in CEL (line 1, column")
     );
     assert!(compile_error("   ").starts_with("must be an expression in CEL"));
     assert_eq!(
@@ -289,7 +309,9 @@ fn invalid_expressions_return_specific_errors() {
         compile_error("response.body.matches('(')"),
         "must have a good pattern in `matches`, which must be a regular expression: unclosed group"
     );
-    assert!(compile_error("response.body.matches('(a{1000}){1000}')").contains("repetitions multiply"));
+    assert!(
+        compile_error("response.body.matches('(a{1000}){1000}')").contains("repetitions multiply")
+    );
     assert!(compile_error("has(1)").starts_with("must ask for a field with `has`"));
     assert_eq!(
         compile_error("response.json(1) == 1"),
@@ -310,7 +332,8 @@ fn invalid_expressions_return_specific_errors() {
 
 #[test]
 fn response_usage_reflects_referenced_facts() {
-    let usage = |source: &str| Expression::parse(source, Kind::Http).expect(source).response_usage();
+    let usage =
+        |source: &str| Expression::parse(source, Kind::Http).expect(source).response_usage();
     assert_eq!(usage("response.status == 200 && response.size > 1"), ResponseUsage::default());
     assert_eq!(usage("has(response.json().a)"), ResponseUsage { body: true, headers: false });
     assert_eq!(
@@ -405,31 +428,75 @@ fn expensive_evaluation_exhausts_step_budget() {
         assert!(message.contains("too large for it: given up after 500000 steps"), "{message}");
     };
     let long_list = format!(r#"{{"l": [{}0]}}"#, "0,".repeat(20_000));
-    assert_budget_exceeded("response.json().l.all(a, response.json().l.all(b, a == b))", &long_list);
-    assert_budget_exceeded("response.json().l.exists(a, response.json().l.exists(b, b == 1))", &long_list);
-    assert_budget_exceeded("response.json().l.all(a, response.json().l == response.json().l)", &long_list);
-    assert_budget_exceeded("response.json().l.map(a, response.json().l + response.json().l) == []", &long_list);
+    assert_budget_exceeded(
+        "response.json().l.all(a, response.json().l.all(b, a == b))",
+        &long_list,
+    );
+    assert_budget_exceeded(
+        "response.json().l.exists(a, response.json().l.exists(b, b == 1))",
+        &long_list,
+    );
+    assert_budget_exceeded(
+        "response.json().l.all(a, response.json().l == response.json().l)",
+        &long_list,
+    );
+    assert_budget_exceeded(
+        "response.json().l.map(a, response.json().l + response.json().l) == []",
+        &long_list,
+    );
     assert_budget_exceeded("response.json().l.all(a, !(1 in response.json().l))", &long_list);
 
     // An exhausted budget is fatal, so neither `||` nor a later assertion can recover from it.
-    assert_budget_exceeded("response.json().l.all(a, response.json().l.all(b, a == b)) || true", &long_list);
+    assert_budget_exceeded(
+        "response.json().l.all(a, response.json().l.all(b, a == b)) || true",
+        &long_list,
+    );
 
-    let long_string = format!(r#"{{"l": [{}0], "t": "{}"}}"#, "0,".repeat(1_000), "ab".repeat(200_000));
-    assert_budget_exceeded("response.json().l.all(a, !response.body.contains('abc'))", &long_string);
-    assert_budget_exceeded("response.json().l.all(a, !response.json().t.matches('[ab]{20}c'))", &long_string);
-    assert_budget_exceeded("response.json().l.map(a, response.json().t + response.json().t) == []", &long_string);
-    assert_budget_exceeded("response.json().l.all(a, response.json().t == response.json().t)", &long_string);
+    let long_string =
+        format!(r#"{{"l": [{}0], "t": "{}"}}"#, "0,".repeat(1_000), "ab".repeat(200_000));
+    assert_budget_exceeded(
+        "response.json().l.all(a, !response.body.contains('abc'))",
+        &long_string,
+    );
+    assert_budget_exceeded(
+        "response.json().l.all(a, !response.json().t.matches('[ab]{20}c'))",
+        &long_string,
+    );
+    assert_budget_exceeded(
+        "response.json().l.map(a, response.json().t + response.json().t) == []",
+        &long_string,
+    );
+    assert_budget_exceeded(
+        "response.json().l.all(a, response.json().t == response.json().t)",
+        &long_string,
+    );
 
     let key = "ab".repeat(100_000);
     let zeros = "0,".repeat(1_000);
-    let long_keys = format!(r#"{{"l": [{zeros}0], "k": "{key}", "m": {{"{key}": 1, "{key}c": 2}}}}"#);
-    assert_budget_exceeded("response.json().l.all(a, response.json().k in response.json().m)", &long_keys);
-    assert_budget_exceeded("response.json().l.all(a, response.json().m[response.json().k] == 1)", &long_keys);
-    assert_budget_exceeded("response.json().l.all(a, response.json().m == response.json().m)", &long_keys);
+    let long_keys =
+        format!(r#"{{"l": [{zeros}0], "k": "{key}", "m": {{"{key}": 1, "{key}c": 2}}}}"#);
+    assert_budget_exceeded(
+        "response.json().l.all(a, response.json().k in response.json().m)",
+        &long_keys,
+    );
+    assert_budget_exceeded(
+        "response.json().l.all(a, response.json().m[response.json().k] == 1)",
+        &long_keys,
+    );
+    assert_budget_exceeded(
+        "response.json().l.all(a, response.json().m == response.json().m)",
+        &long_keys,
+    );
 
     // Cheap expressions still succeed on large inputs.
     let single_lookup = "response.json().m[response.json().k] == 1";
     assert_eq!(evaluate_with_body(single_lookup, long_keys.as_bytes()), Ok(()));
-    assert_eq!(evaluate_with_body("response.json().l.all(a, a == 0)", long_list.as_bytes()), Ok(()));
-    assert_eq!(evaluate_with_body("size(response.json().l) == 20001", long_list.as_bytes()), Ok(()));
+    assert_eq!(
+        evaluate_with_body("response.json().l.all(a, a == 0)", long_list.as_bytes()),
+        Ok(())
+    );
+    assert_eq!(
+        evaluate_with_body("size(response.json().l) == 20001", long_list.as_bytes()),
+        Ok(())
+    );
 }

@@ -12,7 +12,8 @@ static REFERENCE_ENV: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib
 
 /// Evaluates `source` with the `cel` crate. Returns `None` on an evaluation error.
 fn evaluate_reference(source: &str) -> Option<bool> {
-    let program = REFERENCE_ENV.compile(source).unwrap_or_else(|errors| panic!("{source}: {errors}"));
+    let program =
+        REFERENCE_ENV.compile(source).unwrap_or_else(|errors| panic!("{source}: {errors}"));
     match program.execute(&Context::with_env(Arc::clone(&REFERENCE_ENV))) {
         Ok(Value::Bool(value)) => Some(value),
         Ok(other) => panic!("{source} is {other:?}"),

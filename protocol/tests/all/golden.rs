@@ -142,8 +142,11 @@ fn trial_order() -> TrialOrder {
 #[test]
 fn agent_frames_match_golden_files() {
     let row = ResultRow { monitor_id: byte_sequence(64, 16), status: 200, ..ResultRow::default() };
-    let response =
-        TrialAnswer { trial_id: byte_sequence(64, 16), row: row.encode_to_vec().into(), preview: None };
+    let response = TrialAnswer {
+        trial_id: byte_sequence(64, 16),
+        row: row.encode_to_vec().into(),
+        preview: None,
+    };
     assert_agent_frame("agent_trial", agent_frame::Body::Trial(response));
     assert_agent_frame(
         "agent_enroll",
@@ -183,7 +186,10 @@ fn agent_frames_match_golden_files() {
         "agent_set_accepted",
         agent_frame::Body::SetAccepted(SetAccepted { version: 1_764_000_000_123 }),
     );
-    assert_agent_frame("agent_goodbye", agent_frame::Body::Goodbye(Goodbye { reason: "stopped".into() }));
+    assert_agent_frame(
+        "agent_goodbye",
+        agent_frame::Body::Goodbye(Goodbye { reason: "stopped".into() }),
+    );
 }
 
 #[test]

@@ -72,13 +72,21 @@ fn fully_specified_monitor_is_accepted() {
 
 #[test]
 fn deserialisation_errors_include_field_path() {
-    assert_rejected("timeuot", json!("10s"), "timeuot is not a known field; did you mean `timeout`?");
+    assert_rejected(
+        "timeuot",
+        json!("10s"),
+        "timeuot is not a known field; did you mean `timeout`?",
+    );
     assert_rejected(
         "http/tags",
         json!(1),
         "http.tags is not a known field; the known ones are `method`, `headers`, `body`, `graphql`, `redirects`, `redirects_within`, `verify`, `version`, `auth`, `proxy`, `compression`, `body_limit`, `stream`, `identify`, `node_header`, `placeholders`",
     );
-    assert_rejected("http/metod", json!("GET"), "http.metod is not a known field; did you mean `method`?");
+    assert_rejected(
+        "http/metod",
+        json!("GET"),
+        "http.metod is not a known field; did you mean `method`?",
+    );
     assert_rejected(
         "policy/fail_after",
         json!("two"),
@@ -94,14 +102,22 @@ fn deserialisation_errors_include_field_path() {
         json!("most"),
         "policy.quorum must be `any`, `majority`, `all` or a number of regions, such as 2",
     );
-    assert_rejected("http/redirects", json!(300), "http.redirects must be a whole number of 0 to 255");
+    assert_rejected(
+        "http/redirects",
+        json!(300),
+        "http.redirects must be a whole number of 0 to 255",
+    );
     assert_rejected(
         "http/method",
         json!("BREW"),
         "http.method must be one of `GET`, `HEAD`, `POST`, `PUT`, `PATCH`, `DELETE`, `OPTIONS`",
     );
     assert_rejected("regions", json!({}), "regions must be a list, not an object");
-    assert_rejected("regions", json!(["eu-west", 7]), "regions[1] must be a string, not a whole number");
+    assert_rejected(
+        "regions",
+        json!(["eu-west", 7]),
+        "regions[1] must be a string, not a whole number",
+    );
     assert_rejected("labels", json!({ "team": {} }), "labels.team must be a string, not an object");
     assert_rejected("labels", json!([]), "labels must be an object, not a list");
     assert_rejected("http", json!([]), "http must be an object, not a list");
@@ -114,7 +130,10 @@ fn deserialisation_errors_include_field_path() {
         json!(["6xx"]),
         "expect.status[0] must be a status such as 204, a range such as 200-299, or 2xx, within 100-599",
     );
-    assert_eq!(validation_errors(&json!({ "target": "https://example.com" })), ["name must be given"]);
+    assert_eq!(
+        validation_errors(&json!({ "target": "https://example.com" })),
+        ["name must be given"]
+    );
     assert_eq!(validation_errors(&json!([])), [" must be an object, not a list"]);
 }
 
@@ -159,7 +178,11 @@ fn out_of_range_durations_are_rejected() {
     assert_rejected("interval", json!("1441m"), "interval must be at most 24h");
     assert_rejected("timeout", json!("99ms"), "timeout must be at least 100ms");
     assert_rejected("timeout", json!("61s"), "timeout must be at most the interval (1m)");
-    assert_rejected("expect/latency", json!("11s"), "expect.latency must be at most the timeout (10s)");
+    assert_rejected(
+        "expect/latency",
+        json!("11s"),
+        "expect.latency must be at most the timeout (10s)",
+    );
     assert_rejected("warn/latency", json!("0ms"), "warn.latency must be more than 0");
     assert_rejected(
         "policy/stale_after",
@@ -191,7 +214,10 @@ fn target_port_requirement_depends_on_kind() {
 
     let spec = |target: &str| json!({ "name": "a", "kind": "icmp", "target": target });
     assert_eq!(validation_errors(&spec("db.example.com")), Vec::<String>::new());
-    assert_eq!(validation_errors(&spec("db.example.com:1")), ["target must be a host without a port"]);
+    assert_eq!(
+        validation_errors(&spec("db.example.com:1")),
+        ["target must be a host without a port"]
+    );
 }
 
 #[test]
@@ -234,7 +260,11 @@ fn names_lists_and_policy_are_validated() {
     assert_accepted("name", json!("a".repeat(63)));
 
     assert_rejected("regions", json!([]), "regions must name 1 to 64 regions, or [\"*\"]");
-    assert_rejected("regions", json!(vec!["a"; 65]), "regions must name 1 to 64 regions, or [\"*\"]");
+    assert_rejected(
+        "regions",
+        json!(vec!["a"; 65]),
+        "regions must name 1 to 64 regions, or [\"*\"]",
+    );
     assert_rejected(
         "regions",
         json!(["*", "eu"]),
@@ -272,8 +302,16 @@ fn names_lists_and_policy_are_validated() {
         let rule = "policy.flap.changes must be 2 to 32, or 0 for never";
         assert_rejected("policy/flap", json!({ "changes": changes }), rule);
     }
-    assert_rejected("policy/flap", json!({ "within": "59s" }), "policy.flap.within must be 1m to 24h");
-    assert_rejected("policy/flap", json!({ "settle": "25h" }), "policy.flap.settle must be 1s to 24h");
+    assert_rejected(
+        "policy/flap",
+        json!({ "within": "59s" }),
+        "policy.flap.within must be 1m to 24h",
+    );
+    assert_rejected(
+        "policy/flap",
+        json!({ "settle": "25h" }),
+        "policy.flap.settle must be 1s to 24h",
+    );
 
     assert_accepted("depends_on", json!(["edge-gateway"]));
     assert_rejected("depends_on", json!(["a", "a"]), "depends_on[1] must not repeat");
@@ -297,7 +335,11 @@ fn names_lists_and_policy_are_validated() {
 fn framing_headers_and_header_injection_are_rejected() {
     for name in ["Host", "host"] {
         let rule = "must not be set: put the name in target, and the server in network.addresses";
-        assert_rejected("http/headers", json!({ name: "x" }), &format!("http.headers.{name} {rule}"));
+        assert_rejected(
+            "http/headers",
+            json!({ name: "x" }),
+            &format!("http.headers.{name} {rule}"),
+        );
     }
     for name in [
         "Transfer-Encoding",
@@ -368,15 +410,27 @@ fn invalid_bodies_and_expectations_are_rejected() {
     assert_rejected("expect/body", json!(""), "expect.body must be 1 to 1024 bytes");
     let mut head = spec_with("expect/body", json!("ok"));
     head["http"] = json!({ "method": "HEAD" });
-    assert_eq!(validation_errors(&head), ["expect.body must be absent with HEAD, whose answer has no body"]);
-    assert_rejected("expect/certificate_days", json!(0), "expect.certificate_days must be 1 to 3650");
-    assert_rejected("warn/certificate_days", json!(3651), "warn.certificate_days must be 1 to 3650");
+    assert_eq!(
+        validation_errors(&head),
+        ["expect.body must be absent with HEAD, whose answer has no body"]
+    );
+    assert_rejected(
+        "expect/certificate_days",
+        json!(0),
+        "expect.certificate_days must be 1 to 3650",
+    );
+    assert_rejected(
+        "warn/certificate_days",
+        json!(3651),
+        "warn.certificate_days must be 1 to 3650",
+    );
 }
 
 #[test]
 fn all_validation_errors_are_reported_together() {
-    let errors =
-        validation_errors(&json!({ "name": "+", "target": "ftp://x", "interval": "1ms", "regions": [] }));
+    let errors = validation_errors(
+        &json!({ "name": "+", "target": "ftp://x", "interval": "1ms", "regions": [] }),
+    );
     for field in ["name ", "target ", "interval ", "regions "] {
         assert!(errors.iter().any(|error| error.starts_with(field)), "{field}: {errors:?}");
     }
@@ -409,7 +463,11 @@ fn network_addresses_are_validated() {
     assert_accepted("network", json!({ "family": "ipv4", "addresses": ["192.0.2.1", "10.0.0.1"] }));
     assert_accepted("network", json!({ "addresses": ["192.0.2.1", "2001:db8::1"] }));
     let too_many_addresses: Vec<String> = (0..17).map(|n| format!("192.0.2.{n}")).collect();
-    assert_rejected("network/addresses", json!(too_many_addresses), "network.addresses must be at most 16 addresses");
+    assert_rejected(
+        "network/addresses",
+        json!(too_many_addresses),
+        "network.addresses must be at most 16 addresses",
+    );
     assert_rejected(
         "network",
         json!({ "family": "ipv6", "addresses": ["192.0.2.1"] }),
@@ -451,7 +509,10 @@ fn unsupported_http_versions_are_rejected() {
 
 #[test]
 fn malformed_credentials_are_rejected() {
-    assert_accepted("http", json!({ "auth": { "basic": { "username": "", "password": "p:\u{e4}" } } }));
+    assert_accepted(
+        "http",
+        json!({ "auth": { "basic": { "username": "", "password": "p:\u{e4}" } } }),
+    );
     assert_accepted("http", json!({ "auth": { "bearer": "abc.DEF-_~+/==" } }));
     for username in ["a:b", "a\r\nX: 1", "\u{0}", &"x".repeat(4_097)] {
         assert_rejected(
@@ -515,7 +576,10 @@ fn invalid_or_conflicting_proxy_is_rejected() {
 
     let mut spec = spec_with("http", json!({ "proxy": "http://proxy:3128", "version": "2" }));
     spec["target"] = json!("http://api.example.com/");
-    assert_eq!(validation_errors(&spec), ["http.proxy must be socks5:// for http.version 2 without TLS"]);
+    assert_eq!(
+        validation_errors(&spec),
+        ["http.proxy must be socks5:// for http.version 2 without TLS"]
+    );
 }
 
 #[test]
@@ -550,7 +614,11 @@ fn out_of_range_icmp_options_are_rejected() {
         json!({ "packets": 1, "spacing": "10s", "size": 16, "ttl": 1, "dont_fragment": true }),
         json!({ "packets": 2, "spacing": "10ms", "size": 1472, "ttl": 255 }),
     ] {
-        assert_eq!(icmp_errors(valid.clone(), no_overrides.clone()), Vec::<String>::new(), "{valid}");
+        assert_eq!(
+            icmp_errors(valid.clone(), no_overrides.clone()),
+            Vec::<String>::new(),
+            "{valid}"
+        );
     }
 
     for (icmp, expected) in [

@@ -72,19 +72,28 @@ fn certificates_and_keys_must_be_valid_pem() {
     }
 
     let rule = "must hold 1 to 64 certificates in PEM form";
-    for invalid in ["", "nonsense", KEY, &CERTIFICATE.replace("AAAA", "A"), &CERTIFICATE.repeat(65)] {
+    for invalid in ["", "nonsense", KEY, &CERTIFICATE.replace("AAAA", "A"), &CERTIFICATE.repeat(65)]
+    {
         assert_rejected("tls", json!({ "tls": { "ca": invalid } }), &format!("tls.ca {rule}"));
         let pair = json!({ "certificate": invalid, "key": KEY });
         assert_rejected("tls", json!({ "tls": pair }), &format!("tls.certificate {rule}"));
     }
     let oversized = " ".repeat(65_537);
-    assert_rejected("tls", json!({ "tls": { "ca": oversized } }), "tls.ca must be at most 65536 bytes");
+    assert_rejected(
+        "tls",
+        json!({ "tls": { "ca": oversized } }),
+        "tls.ca must be at most 65536 bytes",
+    );
 
     let rule =
         "tls.key must be a private key in PEM form, without a password, of at most 65536 bytes";
     let encrypted_key = KEY.replace("PRIVATE", "ENCRYPTED PRIVATE");
     for invalid in ["", CERTIFICATE, &encrypted_key, &KEY.repeat(2), &format!("{oversized}{KEY}")] {
-        assert_rejected("tls", json!({ "tls": { "certificate": CERTIFICATE, "key": invalid } }), rule);
+        assert_rejected(
+            "tls",
+            json!({ "tls": { "certificate": CERTIFICATE, "key": invalid } }),
+            rule,
+        );
     }
     assert_rejected(
         "tls",
@@ -103,7 +112,11 @@ fn pins_server_name_and_alpn_are_validated() {
     let pin = "0aF".repeat(22)[..64].to_owned();
     assert_accepted("tls", json!({ "tls": { "pins": vec![&pin; 8] } }));
     let too_many_pins = json!({ "pins": vec![&pin; 9] });
-    assert_rejected("tls", json!({ "tls": too_many_pins }), "tls.pins must be at most 8 fingerprints");
+    assert_rejected(
+        "tls",
+        json!({ "tls": too_many_pins }),
+        "tls.pins must be at most 8 fingerprints",
+    );
     for invalid in ["", &pin[1..], &format!("{}g", &pin[1..]), &"é".repeat(32)] {
         assert_rejected(
             "tls",
@@ -157,8 +170,16 @@ fn tls_host_must_be_valid_certificate_name() {
         assert_host_rejected("tls", "target", json!({ "target": format!("{host}:443") }));
         let tcp_with_tls = json!({ "target": format!("{host}:443"), "tcp": { "tls": true } });
         assert_host_rejected("tcp", "target", tcp_with_tls);
-        assert_host_rejected("http", "http.proxy", json!({ "http": { "proxy": format!("https://{host}:1") } }));
-        assert_host_rejected("dns", "dns.server", json!({ "dns": { "server": host, "transport": "tls" } }));
+        assert_host_rejected(
+            "http",
+            "http.proxy",
+            json!({ "http": { "proxy": format!("https://{host}:1") } }),
+        );
+        assert_host_rejected(
+            "dns",
+            "dns.server",
+            json!({ "dns": { "server": host, "transport": "tls" } }),
+        );
 
         // Without TLS, the host only needs to be a valid DNS name.
         assert_accepted("http", json!({ "target": format!("http://{host}/") }));

@@ -24,9 +24,11 @@ fn target_is_host_with_optional_port() {
     for target in ["time.example.com", "192.0.2.1:1123", "2001:db8::1", "[2001:db8::1]:123"] {
         assert!(parse_monitor(json!({ "target": target })).is_ok(), "{target}");
     }
-    let url_errors = parse_monitor(json!({ "target": "ntp://time.example.com" })).expect_err("a URL");
+    let url_errors =
+        parse_monitor(json!({ "target": "ntp://time.example.com" })).expect_err("a URL");
     assert_eq!(url_errors, ["target must be a host, such as example.com, not a URL"]);
-    let metadata_errors = parse_monitor(json!({ "target": "169.254.169.254" })).expect_err("metadata");
+    let metadata_errors =
+        parse_monitor(json!({ "target": "169.254.169.254" })).expect_err("metadata");
     assert_eq!(metadata_errors, ["target must not be a cloud metadata service"]);
 }
 
@@ -121,8 +123,12 @@ fn assertions_read_offset_in_milliseconds() {
     assert_eq!(evaluate("ntp.reference == 'GPS' && !has(ntp.round_trip)"), Ok(()));
     let message = evaluate("ntp.stratum == 2").expect_err("another one");
     assert_eq!(message, "`ntp.stratum == 2` is false: ntp.stratum is 1");
-    let wrong_kind_error = Expression::parse("ntp.stratum == 1", Kind::Tcp).expect_err("of another kind");
-    assert_eq!(wrong_kind_error.to_string(), "must not use `ntp.stratum`, which kind tcp does not have");
+    let wrong_kind_error =
+        Expression::parse("ntp.stratum == 1", Kind::Tcp).expect_err("of another kind");
+    assert_eq!(
+        wrong_kind_error.to_string(),
+        "must not use `ntp.stratum`, which kind tcp does not have"
+    );
 }
 
 #[test]

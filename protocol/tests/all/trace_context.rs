@@ -1,7 +1,7 @@
 //! Tests for the `trace` and `trace_url` fields, and for the trace IDs that agents and the control
 //! plane derive.
 
-use hyperverge_protocol::monitor::{MonitorSpec, to_agent_json, sends_traceparent};
+use hyperverge_protocol::monitor::{MonitorSpec, sends_traceparent, to_agent_json};
 use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::Details;
 use prost::Message;
@@ -17,7 +17,10 @@ fn trace_id_derivation_is_stable() {
     );
     // The ID must be ignored for scheduled checks, because undated results store the agent's boot
     // ID in that field.
-    assert_eq!(seed.context_for_check(5, Uuid::from_u128(9), 0), seed.context_for_check(5, Uuid::nil(), 0));
+    assert_eq!(
+        seed.context_for_check(5, Uuid::from_u128(9), 0),
+        seed.context_for_check(5, Uuid::nil(), 0)
+    );
     assert_eq!(TraceSeed::from_details(&[]), None);
 }
 

@@ -13,8 +13,8 @@
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
-    CheckReport, Evaluation, MonitorRegion, LatestCheck, RegionAssignment, Scope, SlotReport, StateRow,
-    StreakCounter, Thresholds, Verdict, evaluate, view,
+    CheckReport, Evaluation, LatestCheck, MonitorRegion, RegionAssignment, Scope, SlotReport,
+    StateRow, StreakCounter, Thresholds, Verdict, evaluate, view,
 };
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{self, flap};
@@ -54,8 +54,10 @@ fn check_report(slots_ago: i64, outcome: Outcome) -> SlotReport {
 /// Returns the state of a previously healthy region after `failures` consecutive failures.
 fn state_after_failures(failures: i64) -> Option<StateRow> {
     let start_slot = NOW.div_euclid(INTERVAL) - failures;
-    let latest =
-        LatestCheck { slot: start_slot - 1, started_at: Timestamp::UNIX_EPOCH + (start_slot - 1) * INTERVAL };
+    let latest = LatestCheck {
+        slot: start_slot - 1,
+        started_at: Timestamp::UNIX_EPOCH + (start_slot - 1) * INTERVAL,
+    };
     let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
     for slots_ago in (0..failures).rev() {
         counter.record(&check_report(slots_ago, Outcome::Fail), NOW);
@@ -123,7 +125,8 @@ fn process_batch(reports: &[SlotReport]) -> usize {
         let Some(row) = counter.into_row() else { continue };
         let down =
             StateRow { state: hyperverge_control_core::correlation::RegionState::Down, ..row };
-        changes += usize::from(plan_incident("shop", evaluate_votes([Some(down), None, None])).is_some());
+        changes +=
+            usize::from(plan_incident("shop", evaluate_votes([Some(down), None, None])).is_some());
     }
     changes
 }
@@ -133,11 +136,16 @@ fn bench_results(criterion: &mut Criterion) {
     group.throughput(Throughput::Elements(RESULT_COUNT as u64));
     let steady = vec![check_report(0, Outcome::Ok); RESULT_COUNT];
     let mut with_failures = steady.clone();
-    with_failures.iter_mut().step_by(100).for_each(|report| *report = check_report(0, Outcome::Fail));
+    with_failures
+        .iter_mut()
+        .step_by(100)
+        .for_each(|report| *report = check_report(0, Outcome::Fail));
     assert_eq!((process_batch(&steady), process_batch(&with_failures)), (0, RESULT_COUNT / 100));
 
     group.bench_function("no_change", |bencher| bencher.iter(|| process_batch(black_box(&steady))));
-    group.bench_function("one_in_a_hundred", |bencher| bencher.iter(|| process_batch(black_box(&with_failures))));
+    group.bench_function("one_in_a_hundred", |bencher| {
+        bencher.iter(|| process_batch(black_box(&with_failures)))
+    });
     group.finish();
 }
 
@@ -213,7 +221,11 @@ fn failing_monitor(number: u128) -> vantage::ObservedTarget {
 fn process_outage() -> usize {
     let mut candidates = Vec::new();
     for number in 0..MONITOR_COUNT {
-        let evaluation = evaluate_votes([state_after_failures(2), state_after_failures(2), state_after_failures(2)]);
+        let evaluation = evaluate_votes([
+            state_after_failures(2),
+            state_after_failures(2),
+            state_after_failures(2),
+        ]);
         assert_eq!(evaluation.verdict, Verdict::Down);
         let change = plan_incident("shop", evaluation.clone()).unwrap();
         candidates.push(paging_candidate(number, &evaluation, &change));

@@ -116,7 +116,10 @@ impl Fixture {
 
             let start = clock::monotonic();
             let mut tx = self.shared.store.begin().await.unwrap();
-            assert_eq!(results::insert(&mut tx, &origin, &rows).await.unwrap(), ROWS_PER_BATCH as u64);
+            assert_eq!(
+                results::insert(&mut tx, &origin, &rows).await.unwrap(),
+                ROWS_PER_BATCH as u64
+            );
             tx.commit().await.unwrap();
             total += start.elapsed();
         }
@@ -125,7 +128,13 @@ impl Fixture {
 
     /// Creates agents that have been checking once per second for a long time.
     async fn new(agents: usize) -> Self {
-        Self::with_options(agents, ROWS_PER_BATCH, TimeDelta::from_secs(1), TimeDelta::from_secs(PAST_SLOTS)).await
+        Self::with_options(
+            agents,
+            ROWS_PER_BATCH,
+            TimeDelta::from_secs(1),
+            TimeDelta::from_secs(PAST_SLOTS),
+        )
+        .await
     }
 
     /// Creates an agent with a very short interval, so that the run ends before its results become
@@ -252,7 +261,8 @@ impl Fixture {
             let monitor_count = self.monitors.len();
             let from = slot.unsigned_abs() as usize * changing % monitor_count;
             let failing = from..from + changing;
-            let envelope = self.next_batch(0, 0..monitor_count, slot, |index| failing.contains(&index));
+            let envelope =
+                self.next_batch(0, 0..monitor_count, slot, |index| failing.contains(&index));
             total += self.submit(&[envelope]).await;
         }
         total
@@ -512,7 +522,9 @@ fn bench_correlation(criterion: &mut Criterion, runtime: &Runtime) {
     for (name, changing) in [("no_change", 0), ("one_percent", FAILURES_PER_BATCH)] {
         let mut fixture = runtime.block_on(Fixture::with_recent_slots(ROWS_PER_BATCH));
         group.bench_function(BenchmarkId::new(name, ROWS_PER_BATCH), |bencher| {
-            bencher.iter_custom(|batches| runtime.block_on(fixture.time_state_changes(batches, changing)));
+            bencher.iter_custom(|batches| {
+                runtime.block_on(fixture.time_state_changes(batches, changing))
+            });
         });
     }
 
@@ -520,7 +532,9 @@ fn bench_correlation(criterion: &mut Criterion, runtime: &Runtime) {
     for (step, name) in [(0, "all_begin_to_fail"), (1, "all_go_on_failing")] {
         let mut fixture = runtime.block_on(Fixture::with_recent_slots(UPSTREAM_MONITORS));
         group.bench_function(BenchmarkId::new(name, UPSTREAM_MONITORS), |bencher| {
-            bencher.iter_custom(|iterations| runtime.block_on(fixture.time_upstream_outage(iterations))[step]);
+            bencher.iter_custom(|iterations| {
+                runtime.block_on(fixture.time_upstream_outage(iterations))[step]
+            });
         });
     }
     group.finish();

@@ -184,7 +184,11 @@ fn main() {
         Criterion::default().with_measurement(ThreadTime(WallTime)).configure_from_args();
     let mut group = criterion.benchmark_group("one HTTP check on loopback, CPU time of the asker");
     group.throughput(Throughput::Elements(1));
-    for (name, client) in [("bare", ClientKind::RawSocket), ("hyper", ClientKind::Hyper), ("check", ClientKind::Check)] {
+    for (name, client) in [
+        ("bare", ClientKind::RawSocket),
+        ("hyper", ClientKind::Hyper),
+        ("check", ClientKind::Check),
+    ] {
         group.bench_function(BenchmarkId::from_parameter(name), |bencher| {
             bencher.iter_custom(|count| runner.measure(client, count));
         });
@@ -207,8 +211,8 @@ fn report_ratios(runner: &Runner) {
     let mut hyper_ratios = Vec::new();
     let mut raw_ratios = Vec::new();
     for _ in 0..ROUNDS {
-        let [bare, hyper, check] =
-            [ClientKind::RawSocket, ClientKind::Hyper, ClientKind::Check].map(|client| runner.measure(client, CHECKS_PER_ROUND).as_secs_f64());
+        let [bare, hyper, check] = [ClientKind::RawSocket, ClientKind::Hyper, ClientKind::Check]
+            .map(|client| runner.measure(client, CHECKS_PER_ROUND).as_secs_f64());
         hyper_ratios.push(check / hyper);
         raw_ratios.push(check / bare);
     }

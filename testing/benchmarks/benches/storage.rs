@@ -43,14 +43,13 @@ const TEMPLATE_SERIES_COUNT: usize = 20;
 
 /// Generates one day of checks, `interval` seconds apart.
 fn generate_checks(rng: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
-    let means: [f64; 5] = [900.0, 18_000.0, 39_000.0, 60_000.0, 400.0]
-        .map(|mean| mean * rng.random_range(0.3..3.0));
+    let means: [f64; 5] =
+        [900.0, 18_000.0, 39_000.0, 60_000.0, 400.0].map(|mean| mean * rng.random_range(0.3..3.0));
     let body_size = rng.random_range(200..90_000);
     let body_varies = rng.random_ratio(1, 5);
     let agent_id = format!("{:064x}", rng.random::<u128>());
-    let normal = move |rng: &mut StdRng| {
-        (0..12).map(|_| rng.random_range(0.0..1.0)).sum::<f64>() - 6.0
-    };
+    let normal =
+        move |rng: &mut StdRng| (0..12).map(|_| rng.random_range(0.0..1.0)).sum::<f64>() - 6.0;
     let anchor = rng.random_range(0..interval * 1_000) * 1_000;
 
     (0..86_400 / interval)
@@ -59,8 +58,7 @@ fn generate_checks(rng: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck
             let phases = means.map(|mean| (mean * (0.2 * normal(rng)).exp()) as i64);
             let started_us = due_us + rng.random_range(0..4) * 1_000;
             let ended_us = started_us + phases.iter().sum::<i64>() + rng.random_range(20..90);
-            let received_at =
-                Timestamp::from_millis(ended_us / 1_000 + rng.random_range(5..1_100));
+            let received_at = Timestamp::from_millis(ended_us / 1_000 + rng.random_range(5..1_100));
             let [resolve, connect, tls, processing, transfer] =
                 phases.map(Micros::from_micros).map(Some);
             StoredCheck {
@@ -84,7 +82,11 @@ fn generate_checks(rng: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck
                     address: Some("192.0.2.7:443".to_owned()),
                     status: Some(200),
                     certificate_expires_s: Some(2_000_000_000),
-                    body_bytes: if body_varies { body_size + rng.random_range(0..500) } else { body_size },
+                    body_bytes: if body_varies {
+                        body_size + rng.random_range(0..500)
+                    } else {
+                        body_size
+                    },
                     details: Some(vec![9; 120]),
                     ..NewResult::default()
                 },
@@ -147,7 +149,8 @@ struct Timings(&'static str, Vec<Duration>);
 impl Timings {
     fn print(mut self) {
         self.1.sort_unstable();
-        let percentile_ms = |percent: usize| self.1[self.1.len() * percent / 100].as_secs_f64() * 1e3;
+        let percentile_ms =
+            |percent: usize| self.1[self.1.len() * percent / 100].as_secs_f64() * 1e3;
         println!("| {} | {:.1} | {:.1} |", self.0, percentile_ms(50), percentile_ms(95));
     }
 }
@@ -198,7 +201,8 @@ async fn populate(
     tx.commit().await.unwrap();
 
     for day_number in today - HISTORY_DAYS..today {
-        let monitor_count = if day_number >= today - 2 { MONITOR_COUNT } else { MONITORS_WITH_FULL_HISTORY };
+        let monitor_count =
+            if day_number >= today - 2 { MONITOR_COUNT } else { MONITORS_WITH_FULL_HISTORY };
         copy_templates(dir, day_number, monitor_count * REGION_COUNT).await;
     }
 }
@@ -284,13 +288,15 @@ async fn bench_charts(dir: &std::path::Path) {
         let until = until.to_millis();
         let from = until - TimeDelta::from_days(HISTORY_DAYS);
         let start = clock::monotonic();
-        let changes =
-            uptime::load_changes(&mut tx, organisation, batch.to_vec(), &(from..until)).await.unwrap();
+        let changes = uptime::load_changes(&mut tx, organisation, batch.to_vec(), &(from..until))
+            .await
+            .unwrap();
         for changes in changes.values() {
             for day in 0..HISTORY_DAYS {
                 let day_start = from + TimeDelta::from_days(day);
                 std::hint::black_box(
-                    Timeline::from_verdicts(changes).time_spent(day_start..day_start + TimeDelta::from_days(1)),
+                    Timeline::from_verdicts(changes)
+                        .time_spent(day_start..day_start + TimeDelta::from_days(1)),
                 );
             }
         }
@@ -315,7 +321,9 @@ async fn bench_compaction(dir: &std::path::Path) {
     let insert_agent =
         "INSERT INTO agents (organisation_id, id, public_key, region_id, state, host_name, version,
             capabilities, enrolled_at) VALUES ($1, $2, $3, $4, 'enrolled', 'bench', '1', '[]', 1)";
-    tx.execute(insert_agent, params![organisation, &agent_id, vec![0u8; 32], region]).await.unwrap();
+    tx.execute(insert_agent, params![organisation, &agent_id, vec![0u8; 32], region])
+        .await
+        .unwrap();
 
     let mut rng = StdRng::seed_from_u64(3);
     let mut checks = 0;
@@ -330,8 +338,11 @@ async fn bench_compaction(dir: &std::path::Path) {
         };
         let monitor_id = clock::new_id();
         let generated = generate_checks(&mut rng, epoch_day(now.to_micros()) - 2, 30);
-        let rows: Vec<NewResult> =
-            generated.into_iter().take(1_440).map(|check| NewResult { monitor_id, ..check.row }).collect();
+        let rows: Vec<NewResult> = generated
+            .into_iter()
+            .take(1_440)
+            .map(|check| NewResult { monitor_id, ..check.row })
+            .collect();
         checks += results::insert(&mut tx, &origin, &rows).await.unwrap();
     }
     tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
@@ -383,7 +394,8 @@ async fn bench_compaction(dir: &std::path::Path) {
 fn main() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let filters: Vec<String> = std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
+    let filters: Vec<String> =
+        std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
     let is_selected = |case: &str| filters.iter().any(|filter| filter == case);
     runtime.block_on(async {
         if is_selected("sizes") {

@@ -1,13 +1,13 @@
 //! Runs a real agent against a mock control plane and measures its resource usage.
 
 use crate::clock;
+use crate::control_plane::MockControlPlane;
 use crate::delay_server;
 use crate::measure::{self, Window};
 use crate::monitors::{self, Workload};
 use crate::nginx::{Arrival, Nginx};
-use crate::control_plane::MockControlPlane;
-use crate::process::{self, PROBER_CORE, ChildProcess, pinned_command};
-use crate::tally::{CheckRow, Gap, AgentResults};
+use crate::process::{self, ChildProcess, PROBER_CORE, pinned_command};
+use crate::tally::{AgentResults, CheckRow, Gap};
 use anyhow::Context;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
@@ -67,20 +67,22 @@ impl Agent {
 
         let log = std::fs::File::create(self.dir.join("agent.log"))?;
         let mut command = if known_names {
-command_with_mock_dns(dir.path(), &self.binary)?
-} else {
-pinned_command(PROBER_CORE, &self.binary)
-};
+            command_with_mock_dns(dir.path(), &self.binary)?
+        } else {
+            pinned_command(PROBER_CORE, &self.binary)
+        };
         command.args(["run", "--config"]).arg(&config).stderr(log).stdout(Stdio::null());
         let agent = ChildProcess::start(&mut command)?;
 
-        let schedule_start_ms = control_plane.wait_for_acceptance().await.context("see agent.log")?;
+        let schedule_start_ms =
+            control_plane.wait_for_acceptance().await.context("see agent.log")?;
         let measure_from_ms = schedule_start_ms + i64::try_from(warm_up.as_millis())?;
         let wait = u64::try_from(measure_from_ms - clock::unix_time_ms()).unwrap_or(0);
         tokio::time::sleep(Duration::from_millis(wait)).await;
 
         let window_start_ms = clock::unix_time_ms();
-        let window = measure::sample_process(agent.pid, nginx, Duration::from_secs(seconds)).await?;
+        let window =
+            measure::sample_process(agent.pid, nginx, Duration::from_secs(seconds)).await?;
         let window_end_ms = clock::unix_time_ms();
         let memory_mb = process::memory_mb(agent.pid)?;
         let pings_by = process::ping_socket_kind(agent.pid)?;
@@ -161,7 +163,12 @@ impl AgentRun {
             let slots = monitors::slots(monitor, self.interval_ms, self.monitor_count);
             Some(monitors::lateness_ms(slots, arrival.at_ms))
         };
-        Ok(nginx.arrivals(self.window_start_ms, self.window_end_ms).await?.iter().filter_map(delay).collect())
+        Ok(nginx
+            .arrivals(self.window_start_ms, self.window_end_ms)
+            .await?
+            .iter()
+            .filter_map(delay)
+            .collect())
     }
 
     pub(crate) fn missed_slots(&self) -> u64 {
@@ -180,8 +187,11 @@ impl AgentRun {
     fn slots_within(&self, gap: &Gap) -> u64 {
         let slots = monitors::slots(gap.monitor, self.interval_ms, self.monitor_count);
         // Use the same half-open range as `rows`.
-        let first = gap.first_slot.max(slots.first_after(Timestamp::from_millis(self.window_start_ms - 1)));
-        let last = gap.last_slot.min(slots.first_after(Timestamp::from_millis(self.window_end_ms - 1)) - 1);
+        let first =
+            gap.first_slot.max(slots.first_after(Timestamp::from_millis(self.window_start_ms - 1)));
+        let last = gap
+            .last_slot
+            .min(slots.first_after(Timestamp::from_millis(self.window_end_ms - 1)) - 1);
         u64::try_from(last - first + 1).unwrap_or(0)
     }
 }

@@ -7,7 +7,7 @@
 use crate::measure::{self, Window};
 use crate::monitors;
 use crate::nginx::{self, Nginx};
-use crate::process::{PROBER_CORE, ChildProcess, pinned_command};
+use crate::process::{ChildProcess, PROBER_CORE, pinned_command};
 use anyhow::Context;
 use rustls::client::Resumption;
 use rustls::{CipherSuite, ClientConfig, RootCertStore};

@@ -2,7 +2,7 @@
 
 use crate::measure::{self, Window};
 use crate::nginx::Nginx;
-use crate::process::{PROBER_CORE, ChildProcess, TARGET_CORE, pinned_command};
+use crate::process::{ChildProcess, PROBER_CORE, TARGET_CORE, pinned_command};
 use anyhow::Context;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

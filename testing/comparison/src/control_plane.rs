@@ -121,7 +121,11 @@ impl MockControlPlane {
         std::mem::take(&mut self.state().results)
     }
 
-    async fn wait_until<T>(&self, description: &str, condition: impl Fn(&State) -> Option<T>) -> anyhow::Result<T> {
+    async fn wait_until<T>(
+        &self,
+        description: &str,
+        condition: impl Fn(&State) -> Option<T>,
+    ) -> anyhow::Result<T> {
         let waiting = async {
             loop {
                 let notified = self.changed.notified();
@@ -137,7 +141,9 @@ impl MockControlPlane {
                 notified.await;
             }
         };
-        tokio::time::timeout(WAIT_TIMEOUT, waiting).await.with_context(|| format!("never: {description}"))?
+        tokio::time::timeout(WAIT_TIMEOUT, waiting)
+            .await
+            .with_context(|| format!("never: {description}"))?
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -212,7 +218,11 @@ impl MockControlPlane {
         let load_time_ms = i64::try_from(self.workload.specs.len() / 10).unwrap_or(0);
         state.offered_start_ms = clock::unix_time_ms() + startup_delay_ms + load_time_ms;
         state.session_started = true;
-        frames.extend(self.workload.encode_frames(&self.assignment_key, peer, state.offered_start_ms)?);
+        frames.extend(self.workload.encode_frames(
+            &self.assignment_key,
+            peer,
+            state.offered_start_ms,
+        )?);
         Ok(frames)
     }
 

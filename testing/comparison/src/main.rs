@@ -10,15 +10,15 @@
 //! register it in `cases/mod.rs`. To add a prober, use `blackbox.rs` as a template.
 
 mod agent;
+mod baseline;
 mod blackbox;
 mod cases;
 mod clock;
-mod baseline;
+mod control_plane;
 mod delay_server;
 mod measure;
 mod monitors;
 mod nginx;
-mod control_plane;
 mod plugin;
 mod process;
 mod table;

@@ -44,10 +44,24 @@ impl Window {
 }
 
 /// Measures process `pid` for `duration`.
-pub(crate) async fn sample_process(pid: u32, nginx: &Nginx, duration: Duration) -> anyhow::Result<Window> {
-    let before = (clock::monotonic(), process::cpu_secs(pid)?, nginx.read_counters().await?, echo_request_count()?);
+pub(crate) async fn sample_process(
+    pid: u32,
+    nginx: &Nginx,
+    duration: Duration,
+) -> anyhow::Result<Window> {
+    let before = (
+        clock::monotonic(),
+        process::cpu_secs(pid)?,
+        nginx.read_counters().await?,
+        echo_request_count()?,
+    );
     tokio::time::sleep(duration).await;
-    let after = (clock::monotonic(), process::cpu_secs(pid)?, nginx.read_counters().await?, echo_request_count()?);
+    let after = (
+        clock::monotonic(),
+        process::cpu_secs(pid)?,
+        nginx.read_counters().await?,
+        echo_request_count()?,
+    );
     // Subtract the connection and request used to read nginx's counters.
     Ok(Window {
         seconds: (after.0 - before.0).as_secs_f64(),
@@ -64,5 +78,7 @@ pub(crate) fn echo_request_count() -> anyhow::Result<u64> {
     let mut lines = snmp.lines().filter(|line| line.starts_with("Icmp:"));
     let (names, values) = lines.next().zip(lines.next()).context("a strange /proc/net/snmp")?;
     let column = names.split_whitespace().position(|name| name == "InEchos");
-    column.and_then(|column| values.split_whitespace().nth(column)?.parse().ok()).context("no InEchos")
+    column
+        .and_then(|column| values.split_whitespace().nth(column)?.parse().ok())
+        .context("no InEchos")
 }

@@ -63,7 +63,10 @@ impl Workload {
             issued_ms: clock::unix_time_ms(),
             lifetime_ms: 86_400_000,
             region: crate::control_plane::REGION.to_owned(),
-            part_hashes: payloads.iter().map(|payload| Sha256::digest(payload).to_vec().into()).collect(),
+            part_hashes: payloads
+                .iter()
+                .map(|payload| Sha256::digest(payload).to_vec().into())
+                .collect(),
             assignment_keys: Vec::new(),
         };
         let sealed = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);

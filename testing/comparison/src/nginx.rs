@@ -77,7 +77,10 @@ impl Nginx {
         let before = self.read_counters().await?.requests;
         tokio::time::sleep(Duration::from_secs(1)).await;
         let stray_requests = self.read_counters().await?.requests - before - 1;
-        anyhow::ensure!(stray_requests == 0, "{stray_requests} requests of somebody else reached nginx");
+        anyhow::ensure!(
+            stray_requests == 0,
+            "{stray_requests} requests of somebody else reached nginx"
+        );
         Ok(self)
     }
 
@@ -115,7 +118,8 @@ impl Nginx {
             let at_ms = seconds.parse::<f64>().ok()? * 1_000.0;
             Some(Arrival { at_ms, uri: uri.to_owned() })
         };
-        let in_range = |arrival: &Arrival| arrival.at_ms >= from_ms as f64 && arrival.at_ms < to_ms as f64;
+        let in_range =
+            |arrival: &Arrival| arrival.at_ms >= from_ms as f64 && arrival.at_ms < to_ms as f64;
         Ok(log.lines().filter_map(parse_line).filter(in_range).collect())
     }
 
@@ -155,7 +159,8 @@ fn render_config(dir: &Path) -> String {
     };
     let http = listen(HTTP_PORT, "");
     let https = listen(HTTPS_PORT, " ssl");
-    let locations = "location / { return 200 \"ok\\n\"; } location /fail { return 503 \"bad\\n\"; }";
+    let locations =
+        "location / { return 200 \"ok\\n\"; } location /fail { return 503 \"bad\\n\"; }";
     format!(
         "user root; daemon off; master_process off; pid {dir}/nginx.pid; error_log {dir}/error.log error;
 worker_rlimit_nofile 60000;

@@ -5,7 +5,7 @@
 
 use crate::measure::{self, Window};
 use crate::nginx::{self, Nginx};
-use crate::process::{PROBER_CORE, ChildProcess, pinned_command};
+use crate::process::{ChildProcess, PROBER_CORE, pinned_command};
 use crate::{baseline, monitors};
 use anyhow::Context;
 use std::path::Path;

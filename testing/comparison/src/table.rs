@@ -16,7 +16,12 @@ pub(crate) fn render_goals(goals: &[Goal]) -> String {
     let mut table = Table::new("goals", &["", "goal", "reached", "met"]);
     for goal in goals {
         let met = if goal.met { "yes" } else { "**no**" };
-        table.add_row([goal.name.clone(), goal.expected.clone(), goal.actual.clone(), met.to_owned()]);
+        table.add_row([
+            goal.name.clone(),
+            goal.expected.clone(),
+            goal.actual.clone(),
+            met.to_owned(),
+        ]);
     }
     table.to_markdown()
 }
@@ -45,7 +50,13 @@ impl Table {
     }
 
     /// Records a goal and whether the measurement met it.
-    pub(crate) fn add_goal(&mut self, name: impl Into<String>, expected: &str, actual: String, met: bool) {
+    pub(crate) fn add_goal(
+        &mut self,
+        name: impl Into<String>,
+        expected: &str,
+        actual: String,
+        met: bool,
+    ) {
         self.goals.push(Goal { name: name.into(), expected: expected.to_owned(), actual, met });
     }
 

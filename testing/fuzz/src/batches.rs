@@ -36,7 +36,8 @@ pub(crate) fn target() -> Target {
         let Ok(ResultBatch { rows, missed, .. }) = ResultBatch::decode(input) else { return false };
         let mut accepted = 0;
         for validator in &validators {
-            accepted += missed.iter().filter(|range| validator.validate_missed(range).is_ok()).count();
+            accepted +=
+                missed.iter().filter(|range| validator.validate_missed(range).is_ok()).count();
             for stored in rows.iter().filter_map(|row| validator.validate_row(row).ok()) {
                 let details = wire::Details::decode(&stored.row.details.unwrap_or_default()[..]);
                 drop(serde_json::to_string(&Details::from_wire(&details.expect("stored details"))));

@@ -10,7 +10,8 @@ use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 
 pub(crate) fn target() -> Target {
-    let certified = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
+    let certified =
+        rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let key = PrivateKeyDer::try_from(certified.signing_key.serialize_der()).expect("its key");
     let key = ring::sign::any_supported_type(&key).expect("a usable key");
     let monitors = [json!({ "ca": certified.cert.pem() }), json!({ "verify": false }), json!({})]
@@ -29,6 +30,8 @@ pub(crate) fn target() -> Target {
         checks.run(*monitor_index, async { drop(acceptor.accept(accept(&listener).await).await) })
     };
 
-    let seeds = (0..3).map(|monitor_index| [&[monitor_index], &certified.cert.der()[..]].concat()).collect();
+    let seeds = (0..3)
+        .map(|monitor_index| [&[monitor_index], &certified.cert.der()[..]].concat())
+        .collect();
     Target { name: "certificate", seeds, run: Box::new(run) }
 }

@@ -1,7 +1,7 @@
 //! Fuzzes the DNS, NTP and ICMP response parsers.
 
 use crate::Target;
-use crate::server::{CheckRunner, tcp_target, runtime, seed};
+use crate::server::{CheckRunner, runtime, seed, tcp_target};
 use hyperverge_agent::probe::icmp::packet::{self, Message, Version};
 use serde_json::json;
 use tokio::net::UdpSocket;
@@ -73,8 +73,9 @@ fn ntp() -> Target {
 fn icmp() -> Target {
     let run = |input: &[u8]| {
         let messages = [Some(input), packet::strip_ipv4_header(input)].into_iter().flatten();
-        let parsed = messages
-            .flat_map(|bytes| [Version::V4, Version::V6].map(|version| packet::parse(version, bytes)));
+        let parsed = messages.flat_map(|bytes| {
+            [Version::V4, Version::V6].map(|version| packet::parse(version, bytes))
+        });
         let texts = parsed.flatten().map(|message| match message {
             Message::Error(fault, _) => fault.to_string(),
             Message::Reply(_) => String::new(),

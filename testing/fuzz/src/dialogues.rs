@@ -1,7 +1,7 @@
 //! Fuzzes the database, email, SSH and STARTTLS protocol clients.
 
 use crate::Target;
-use crate::server::{passthrough, tcp_target, seed};
+use crate::server::{passthrough, seed, tcp_target};
 use serde_json::{Value, json};
 
 const MYSQL_GREETING: &[u8] =
@@ -57,7 +57,9 @@ fn postgres() -> Target {
     // A valid SCRAM challenge must echo the nonce at the end of the client's request.
     let with_nonce =
         |request: &[u8], message: &[u8]| match (request.last_chunk::<24>(), message.get(9..35)) {
-            (Some(nonce), Some([b'r', b'=', ..])) => [&message[..11], nonce, &message[35..]].concat(),
+            (Some(nonce), Some([b'r', b'=', ..])) => {
+                [&message[..11], nonce, &message[35..]].concat()
+            }
             _ => message.to_vec(),
         };
     tcp_target("postgres", &login_variants("postgres"), with_nonce, seeds)
@@ -77,8 +79,9 @@ fn line_protocols() -> Target {
 
 fn starttls() -> Target {
     let protocols = ["smtp", "imap", "pop3", "ftp", "ldap", "postgres", "mysql"];
-    let monitors =
-        protocols.map(|protocol| json!({ "kind": "tls", "target": "SERVER", "tls": { "starttls": protocol } }));
+    let monitors = protocols.map(
+        |protocol| json!({ "kind": "tls", "target": "SERVER", "tls": { "starttls": protocol } }),
+    );
     let alert: &[u8] = b"\x15\x03\x03\0\x02\x02\x28";
     let seeds = vec![
         seed(0, &[b"220 mail\r\n", b"250-mail\r\n250 STARTTLS\r\n", b"220 go\r\n", alert]),
@@ -96,10 +99,13 @@ fn ssh() -> Target {
     let length_prefixed = |parts: &[&[u8]]| -> Vec<u8> {
         parts.iter().flat_map(|part| [&(part.len() as u32).to_be_bytes(), *part].concat()).collect()
     };
-    let packet = |header: &[u8], parts: &[&[u8]]| length_prefixed(&[&[&[0], header, &length_prefixed(parts)].concat()]);
+    let packet = |header: &[u8], parts: &[&[u8]]| {
+        length_prefixed(&[&[&[0], header, &length_prefixed(parts)].concat()])
+    };
     let exchange = |method: &str, key: &str, algorithm: &str, public_key_len: usize| {
         let offer = packet(&[20; 17], &[method.as_bytes(), algorithm.as_bytes(), b"aes128-ctr"]);
-        let signature = length_prefixed(&[algorithm.as_bytes(), &length_prefixed(&[&[1; 28], &[2; 28]])]);
+        let signature =
+            length_prefixed(&[algorithm.as_bytes(), &length_prefixed(&[&[1; 28], &[2; 28]])]);
         let key = length_prefixed(&[key.as_bytes(), &[3; 32], &[4; 65]]);
         seed(
             0,

@@ -3,7 +3,7 @@
 
 use crate::Target;
 use hyperverge_control_core::secrets::named::{
-    NamedSecret, MAX_VALUE_BYTES, validate_monitor, substitute_monitor_secrets,
+    MAX_VALUE_BYTES, NamedSecret, substitute_monitor_secrets, validate_monitor,
 };
 use hyperverge_control_core::secrets::redact;
 use hyperverge_protocol::limits::{MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
@@ -22,8 +22,16 @@ const RESPONSE_SEEDS: [&str; 3] = [
 
 pub(crate) fn targets() -> Vec<Target> {
     vec![
-        Target { name: "secrets", seeds: vec![TEMPLATE_SEED.into()], run: Box::new(fuzz_expansion) },
-        Target { name: "redaction", seeds: RESPONSE_SEEDS.map(Vec::from).into(), run: Box::new(fuzz_redaction) },
+        Target {
+            name: "secrets",
+            seeds: vec![TEMPLATE_SEED.into()],
+            run: Box::new(fuzz_expansion),
+        },
+        Target {
+            name: "redaction",
+            seeds: RESPONSE_SEEDS.map(Vec::from).into(),
+            run: Box::new(fuzz_redaction),
+        },
     ]
 }
 
@@ -36,7 +44,8 @@ fn fuzz_expansion(input: &[u8]) -> bool {
     let Ok(spec) = serde_json::from_value::<MonitorSpec>(flow) else { return false };
     let name = "K".to_owned();
     let hosts = vec!["a.example".to_owned()];
-    let secrets = [("k".to_owned(), NamedSecret { name, hosts, value: "\"".repeat(MAX_VALUE_BYTES) })];
+    let secrets =
+        [("k".to_owned(), NamedSecret { name, hosts, value: "\"".repeat(MAX_VALUE_BYTES) })];
 
     expand_template(&text, |name| time(name, 0).unwrap_or_default());
     validate_monitor(&redact(&spec), None, Vec::new());

@@ -29,7 +29,8 @@ const POSTMAN_SEED: &str = r#"{"variable": [{"key": "b", "value": "https://a.exa
    "event": [{"listen": "test", "script": {"exec": ["pm.test('a', () => { var d = pm.response.json(); pm.expect(d.a[0]).to.not.match(/a/i) })",
      "if (1) { pm.environment.set(`e`, d.id) } tests['b'] = responseCode.code === 200 // c"]}}]},
   {"item": [{"request": {"url": {"host": ["{{b}}"], "path": [":f"], "variable": [{"key": "f", "value": "{{e}}"}], "query": [{"key": "g"}]}}}]}]}"#;
-const URL_LIST_SEED: &str = "name;url;interval;status;tags\n\"a\";https://a.example;1m;200,3xx;b=c\n";
+const URL_LIST_SEED: &str =
+    "name;url;interval;status;tags\n\"a\";https://a.example;1m;200,3xx;b=c\n";
 const CURL_SEED: &str = r#"curl -sL -X POST 'https://a.example/a?b=c' -H "A: b" -u a:b --data-urlencode $'a=\n' --max-time 5"#;
 
 pub(crate) fn targets() -> Vec<Target> {
@@ -52,7 +53,9 @@ fn import_target(name: &'static str, seed: &str, format: fn() -> Format) -> Targ
     let variables = BTreeMap::from([("P".to_owned(), "a".to_owned())]);
     let run = move |input: &[u8]| {
         let files = vec![File { name: "upload".to_owned(), content: input.to_vec() }];
-        runtime.block_on(convert(format(), files, &variables)).is_ok_and(|output| !output.resources.is_empty())
+        runtime
+            .block_on(convert(format(), files, &variables))
+            .is_ok_and(|output| !output.resources.is_empty())
     };
     Target { name, seeds: vec![seed.into()], run: Box::new(run) }
 }

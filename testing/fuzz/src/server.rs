@@ -64,7 +64,10 @@ impl CheckRunner {
             let mut monitor = monitor.clone();
             monitor["name"] = json!("fuzz");
             let text = monitor.to_string().replace("SERVER", &server.to_string());
-            PreparedMonitor::new(&context, &MonitorSpec::from_json(text.as_bytes()).expect("a monitor"))
+            PreparedMonitor::new(
+                &context,
+                &MonitorSpec::from_json(text.as_bytes()).expect("a monitor"),
+            )
         };
         Self { runtime, monitors: monitors.iter().map(prepare).collect(), context }
     }
@@ -119,8 +122,10 @@ pub(crate) fn tcp_target(
         let is_ok = checks.run(*monitor_index, async {
             let mut stream = accept(&listener).await;
             while !rest.is_empty() {
-                let end =
-                    rest.windows(MESSAGE_SEPARATOR.len()).position(|part| part == MESSAGE_SEPARATOR).unwrap_or(rest.len());
+                let end = rest
+                    .windows(MESSAGE_SEPARATOR.len())
+                    .position(|part| part == MESSAGE_SEPARATOR)
+                    .unwrap_or(rest.len());
                 yield_to_client().await;
                 let mut request = Vec::with_capacity(4_096);
                 drop(stream.try_read_buf(&mut request));

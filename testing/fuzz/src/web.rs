@@ -2,7 +2,7 @@
 //! handling.
 
 use crate::Target;
-use crate::server::{passthrough, tcp_target, seed};
+use crate::server::{passthrough, seed, tcp_target};
 use serde_json::json;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
@@ -45,7 +45,9 @@ fn websocket() -> Target {
     let with_key = |request: &[u8], message: &[u8]| {
         let request = String::from_utf8_lossy(request);
         match request.lines().find_map(|line| line.strip_prefix("Sec-WebSocket-Key: ")) {
-            Some(key) => [message, derive_accept_key(key.as_bytes()).as_bytes(), b"\r\n\r\n"].concat(),
+            Some(key) => {
+                [message, derive_accept_key(key.as_bytes()).as_bytes(), b"\r\n\r\n"].concat()
+            }
             None => message.to_vec(),
         }
     };

@@ -69,7 +69,8 @@ mod tests {
             r#"{{"level":"DEBUG","message":"batch acknowledged","lane":"live","number":4,"stored":1,"duplicates":0,"refused":0,"slots":"[[\"{monitor}\",1,9]]"}}"#
         );
         let truncated = &line[..line.len() - 20];
-        std::fs::write(&path, format!("{{\"level\":\"INFO\"}}\n{line}\n{truncated}")).expect("written");
+        std::fs::write(&path, format!("{{\"level\":\"INFO\"}}\n{line}\n{truncated}"))
+            .expect("written");
 
         let batches = read_acks(&path).expect("read");
         assert_eq!(batches.len(), 1);

@@ -13,7 +13,8 @@ pub const OPENAPI_PATH: &str = "openapi.json";
 const EXPIRING_FIELDS: [&str; 4] = ["message", "reason", "since", "state"];
 /// Text fields of an explanation. They are generated on request, so their wording may change
 /// between versions.
-const GENERATED_TEXT_FIELDS: [&str; 6] = ["arithmetic", "rebuilt_from", "summary", "unknown", "why", "with"];
+const GENERATED_TEXT_FIELDS: [&str; 6] =
+    ["arithmetic", "rebuilt_from", "summary", "unknown", "why", "with"];
 
 /// Endpoints that describe the current moment, and so can't be compared with a recording.
 const LIVE_ENDPOINTS: [&str; 7] = [
@@ -52,8 +53,11 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
             let monitors = fetch(client, "monitors").await?;
             let ids = monitors["items"].as_array().into_iter().flatten();
             let ids: Vec<&str> = ids.filter_map(|monitor| monitor["id"].as_str()).collect();
-            let range =
-                if path == "history" { format!("&{}", previous_hour_query(at)?) } else { String::new() };
+            let range = if path == "history" {
+                format!("&{}", previous_hour_query(at)?)
+            } else {
+                String::new()
+            };
             let path = format!("{path}?monitor={}{range}", ids.join(","));
             responses.insert(path.clone(), fetch(client, &path).await?);
             continue;
@@ -104,10 +108,14 @@ fn shortly_before(at: &str) -> Result<String> {
 }
 
 /// Repeats every request in `recorded` and describes any missing or changed values.
-pub async fn find_differences(client: &Client, recorded: &Map<String, Value>) -> Result<Vec<String>> {
+pub async fn find_differences(
+    client: &Client,
+    recorded: &Map<String, Value>,
+) -> Result<Vec<String>> {
     let mut differences = Vec::new();
     let is_comparable = |path: &str| {
-        path != OPENAPI_PATH && !LIVE_ENDPOINTS.contains(&path.split_once('?').map_or(path, |(path, _)| path))
+        path != OPENAPI_PATH
+            && !LIVE_ENDPOINTS.contains(&path.split_once('?').map_or(path, |(path, _)| path))
     };
     for (path, recorded) in recorded.iter().filter(|(path, _)| is_comparable(path)) {
         match fetch(client, path).await {
@@ -115,7 +123,9 @@ pub async fn find_differences(client: &Client, recorded: &Map<String, Value>) ->
                 let expected = comparable_audit_log(recorded)?;
                 compare(path, &[], &expected, &comparable_audit_log(&response)?, &mut differences);
             }
-            Ok(response) => compare(path, volatile_fields(path), recorded, &response, &mut differences),
+            Ok(response) => {
+                compare(path, volatile_fields(path), recorded, &response, &mut differences)
+            }
             Err(error) => differences.push(format!("GET {path}: {error:#}")),
         }
     }

@@ -62,7 +62,11 @@ pub async fn verify_lane_counters(database: &Database) -> Result<()> {
 
 /// Waits until there are `series_count` series, and every slot between the first and last of each
 /// has a result or is reported as missed.
-pub async fn wait_for_no_gaps(database: &Database, series_count: usize, timeout: Duration) -> Result<()> {
+pub async fn wait_for_no_gaps(
+    database: &Database,
+    series_count: usize,
+    timeout: Duration,
+) -> Result<()> {
     poll_until("no slot is unaccounted for", timeout, async || {
         let mut accounted: BTreeMap<Series, BTreeSet<i64>> = BTreeMap::new();
         let stored = database.slot_counts().await?;

@@ -355,7 +355,8 @@ pub async fn insert_old_checks(path: &Path, count: i64) -> Result<()> {
         SELECT organisation_id, ?3, region_id, 1, ?2 + n, zeroblob(16), 0, id, 1, 1, (?2 + n) * 30000000,
             (?2 + n) * 30000000, (?2 + n) * 30000000 + 5000, 1, 0, 0, FALSE, (?2 + n) * 30000
         FROM slots, (SELECT * FROM agents ORDER BY id LIMIT 1)";
-    const INSERT_SERIES: &str = "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
+    const INSERT_SERIES: &str =
+        "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
         SELECT organisation_id, ?1, region_id, 0 FROM agents ORDER BY id LIMIT 1";
     const INSERT_CHECKS: &str = "WITH RECURSIVE slots(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM slots WHERE n + 1 < ?1)
         INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome, late_us, total_us, body_bytes,
@@ -370,7 +371,9 @@ pub async fn insert_old_checks(path: &Path, count: i64) -> Result<()> {
     let first_slot = now / 30 - 500 - count;
     let [legacy_monitor, current_monitor] = [Uuid::from_u128(1), Uuid::from_u128(2)];
     sqlx::query(INSERT_SERIES).bind(current_monitor).execute(&mut database).await?;
-    for (sql, monitor) in [(INSERT_LEGACY_RESULTS, legacy_monitor), (INSERT_CHECKS, current_monitor)] {
+    for (sql, monitor) in
+        [(INSERT_LEGACY_RESULTS, legacy_monitor), (INSERT_CHECKS, current_monitor)]
+    {
         sqlx::query(sql).bind(count).bind(first_slot).bind(monitor).execute(&mut database).await?;
     }
     Ok(database.close().await?)

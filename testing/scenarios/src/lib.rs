@@ -12,11 +12,10 @@
 //!
 //! To add a scenario, create a file for it in `tests/scenarios/`.
 
-pub mod consistency;
 pub mod agent_log;
 pub mod api_snapshot;
-mod testbed;
 pub mod clock;
+pub mod consistency;
 pub mod contract;
 pub mod database;
 mod environment;
@@ -28,9 +27,13 @@ pub mod receiver;
 pub mod search;
 pub mod services;
 pub mod targets;
+mod testbed;
 pub mod upgrade;
 pub mod vantages;
 mod waits;
 
-pub use testbed::{Testbed, EMAIL_CHANNEL, Deployment, OWNER_CREDENTIALS, RECIPIENT, TestbedConfig, WEBHOOK_CHANNEL};
-pub use environment::{python_tool, print_line, required_env};
+pub use environment::{print_line, python_tool, required_env};
+pub use testbed::{
+    Deployment, EMAIL_CHANNEL, OWNER_CREDENTIALS, RECIPIENT, Testbed, TestbedConfig,
+    WEBHOOK_CHANNEL,
+};

@@ -4,8 +4,8 @@
 use anyhow::Result;
 use clap::{Parser, Subcommand};
 use hyperverge_cli::fleet::Binaries;
-use hyperverge_e2e::installation::{self, REGIONS, SETTINGS, RECORDED_TARGET_IP};
-use hyperverge_e2e::{Testbed, Deployment, TestbedConfig, contract, upgrade};
+use hyperverge_e2e::installation::{self, RECORDED_TARGET_IP, REGIONS, SETTINGS};
+use hyperverge_e2e::{Deployment, Testbed, TestbedConfig, contract, upgrade};
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, Parser)]
@@ -61,7 +61,12 @@ async fn main() -> Result<()> {
     }
 }
 
-async fn record_installation(released_dir: &Path, output_dir: &Path, postgres: bool, format: u8) -> Result<()> {
+async fn record_installation(
+    released_dir: &Path,
+    output_dir: &Path,
+    postgres: bool,
+    format: u8,
+) -> Result<()> {
     let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
         control_plane_env: SETTINGS.to_vec(),

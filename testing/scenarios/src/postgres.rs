@@ -48,7 +48,8 @@ impl ScratchDatabase {
         const LIST_TABLES_SQL: &str =
             "SELECT quote_ident(tablename) FROM pg_tables WHERE schemaname = 'public'";
         let mut connection = self.connect().await?;
-        let tables: Vec<String> = sqlx::query_scalar(LIST_TABLES_SQL).fetch_all(&mut connection).await?;
+        let tables: Vec<String> =
+            sqlx::query_scalar(LIST_TABLES_SQL).fetch_all(&mut connection).await?;
 
         let mut found = Vec::new();
         for table in tables {

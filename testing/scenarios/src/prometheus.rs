@@ -28,7 +28,10 @@ pub struct Sample {
 impl Prometheus {
     /// Starts Prometheus with `jobs` as its `scrape_configs` and a one-second scrape interval.
     pub fn start(jobs: &str) -> Result<Self> {
-        ensure!(Path::new(PROMETHEUS_BINARY).exists(), "{PROMETHEUS_BINARY} is missing; `scripts/set-up prometheus`");
+        ensure!(
+            Path::new(PROMETHEUS_BINARY).exists(),
+            "{PROMETHEUS_BINARY} is missing; `scripts/set-up prometheus`"
+        );
         let dir = tempfile::Builder::new().prefix("hyperverge-prometheus-").tempdir()?;
         let config = dir.path().join("prometheus.yml");
         let text = format!("global: {{scrape_interval: 1s}}\nscrape_configs:\n{jobs}");
@@ -42,7 +45,8 @@ impl Prometheus {
         ];
         let arguments = arguments.each_ref().map(String::as_str);
         let log = dir.path().join("prometheus.log");
-        let process = Process::start("prometheus", Path::new(PROMETHEUS_BINARY), &arguments, &[], &log)?;
+        let process =
+            Process::start("prometheus", Path::new(PROMETHEUS_BINARY), &arguments, &[], &log)?;
         Ok(Self { port, process, dir })
     }
 
@@ -62,7 +66,11 @@ impl Prometheus {
             let Some(samples) = self.query(expression).await? else {
                 return Ok(PollStatus::Pending("no answer yet".to_owned()));
             };
-            Ok(if predicate(&samples) { PollStatus::Ready(samples) } else { PollStatus::Pending(format!("{samples:?}")) })
+            Ok(if predicate(&samples) {
+                PollStatus::Ready(samples)
+            } else {
+                PollStatus::Pending(format!("{samples:?}"))
+            })
         })
         .await
         .with_context(|| self.process.log_tail())

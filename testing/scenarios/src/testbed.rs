@@ -100,9 +100,15 @@ impl Testbed {
         };
         let mut gateways = Vec::new();
         let control_plane = match setup.layout {
-            Deployment::Sqlite | Deployment::Postgres => ControlPlane::prepare(&workspace, &receiver.smtp_address())?,
-            Deployment::SplitRoles => prepare_split(&mut workspace, &receiver.smtp_address(), &mut gateways)?,
-            Deployment::TwoReplicas => prepare_two_replicas(&mut workspace, &receiver.smtp_address(), &mut gateways)?,
+            Deployment::Sqlite | Deployment::Postgres => {
+                ControlPlane::prepare(&workspace, &receiver.smtp_address())?
+            }
+            Deployment::SplitRoles => {
+                prepare_split(&mut workspace, &receiver.smtp_address(), &mut gateways)?
+            }
+            Deployment::TwoReplicas => {
+                prepare_two_replicas(&mut workspace, &receiver.smtp_address(), &mut gateways)?
+            }
         };
 
         let client = owner_client(&control_plane)?;
@@ -129,7 +135,8 @@ impl Testbed {
         for (index, region) in setup.regions.into_iter().enumerate() {
             // An enrolment token contains its issuer's addresses, so alternating issuers spreads
             // the agents.
-            let issuer = replica_client.as_ref().filter(|_| index % 2 == 1).unwrap_or(&testbed.client);
+            let issuer =
+                replica_client.as_ref().filter(|_| index % 2 == 1).unwrap_or(&testbed.client);
             let token = issuer.create_enrollment_token(region).await?;
             let mut agent = Agent::enrol(&workspace, region, &token).await?;
             agent.start()?;
@@ -161,7 +168,12 @@ impl Testbed {
 
     /// Creates a monitor that checks the target and notifies both channels. Fields in `overrides`
     /// replace the defaults.
-    pub async fn create_monitor(&self, name: &str, interval: &str, overrides: Value) -> Result<String> {
+    pub async fn create_monitor(
+        &self,
+        name: &str,
+        interval: &str,
+        overrides: Value,
+    ) -> Result<String> {
         let mut spec = json!({
             "name": name,
             "target": self.target.url(),
@@ -261,14 +273,19 @@ pub(crate) fn build_workspace(setup: &TestbedConfig, dir: &Path) -> Result<Fleet
     let logging =
         [("HYPERVERGE_LOG__LEVEL", "debug,sqlx=info"), ("HYPERVERGE_LOG__FORMAT", "json")];
     workspace.agent_env = logging.iter().map(to_owned_pair).collect();
-    workspace.control_plane_env = logging.iter().chain(&setup.control_plane_env).map(to_owned_pair).collect();
+    workspace.control_plane_env =
+        logging.iter().chain(&setup.control_plane_env).map(to_owned_pair).collect();
     let database = |url: &String| ("HYPERVERGE_DATABASE__URL".to_owned(), url.clone());
     workspace.control_plane_env.extend(setup.database_url.iter().map(database));
     Ok(workspace)
 }
 
 pub(crate) fn owner_client(control_plane: &ControlPlane) -> Result<Client> {
-    let login = Login { email: OWNER_CREDENTIALS.0.to_owned(), password: OWNER_CREDENTIALS.1.to_owned(), code: None };
+    let login = Login {
+        email: OWNER_CREDENTIALS.0.to_owned(),
+        password: OWNER_CREDENTIALS.1.to_owned(),
+        code: None,
+    };
     Ok(Client::new(&control_plane.url(), login)?)
 }
 

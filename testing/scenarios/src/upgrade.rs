@@ -1,8 +1,10 @@
 //! Tests upgrading a running installation: first the control plane, and then the agents.
 
 use crate::database::Database;
-use crate::installation::{self, API_ROLE, RECOVERED_MONITOR, REGIONS, SETTINGS, RECORDED_TARGET_IP};
-use crate::{Testbed, TestbedConfig, consistency, api_snapshot, clock, environment, print_line};
+use crate::installation::{
+    self, API_ROLE, RECORDED_TARGET_IP, RECOVERED_MONITOR, REGIONS, SETTINGS,
+};
+use crate::{Testbed, TestbedConfig, api_snapshot, clock, consistency, environment, print_line};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::Incident;
 use hyperverge_cli::demo::target::TargetMode;
@@ -95,7 +97,10 @@ async fn replace_control_plane(testbed: &mut Testbed, binary: PathBuf) -> Result
     tokio::time::sleep(MIN_DOWNTIME.saturating_sub(downtime_start.elapsed())).await;
     testbed.control_plane.set_roles(None);
     testbed.control_plane.start().await?;
-    print_line(&format!("agents had no control plane for {:.1} s", downtime_start.elapsed().as_secs_f64()));
+    print_line(&format!(
+        "agents had no control plane for {:.1} s",
+        downtime_start.elapsed().as_secs_f64()
+    ));
     Ok(incidents)
 }
 
@@ -107,7 +112,8 @@ async fn check_results(testbed: &Testbed, database: &Database, label: &str) -> R
     let monitors: Value = testbed.client.get("monitors").await?;
     let monitor_count = monitors["items"].as_array().map_or(0, Vec::len);
     consistency::wait_for_no_gaps(database, monitor_count * REGIONS.len(), TIMEOUT).await?;
-    let result_count = consistency::verify_acknowledged_results(testbed, database.slot_counts()).await?;
+    let result_count =
+        consistency::verify_acknowledged_results(testbed, database.slot_counts()).await?;
     consistency::verify_lane_counters(database).await?;
     print_line(&format!("{label}: {result_count} results acknowledged so far, each stored once"));
     Ok(())
@@ -125,13 +131,17 @@ async fn check_outage_and_recovery(testbed: &Testbed) -> Result<()> {
     testbed.wait_for_incident(&monitor, "it is resolved", TIMEOUT, is_resolved).await?;
     // Allow extra time: this may be the sixth email in five minutes, which is held for a minute and
     // sent as a summary.
-    testbed.wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], 2 * TIMEOUT).await?;
+    testbed
+        .wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], 2 * TIMEOUT)
+        .await?;
     print_line("an outage after the upgrade: one incident, notified by webhook and by mail");
     Ok(())
 }
 
 async fn incident_states(testbed: &Testbed) -> Result<IncidentStates> {
-    let to_entry = |incident: Incident| (incident.id.to_string(), format!("{} {}", incident.subject.name, incident.state));
+    let to_entry = |incident: Incident| {
+        (incident.id.to_string(), format!("{} {}", incident.subject.name, incident.state))
+    };
     Ok(testbed.client.incidents().await?.into_iter().map(to_entry).collect())
 }
 

@@ -57,7 +57,10 @@ fn owns_any_socket(pid: u32, inodes: &[String]) -> bool {
 
 /// Starts a TCP proxy that forwards the `divergent` agents to the second address, and all other
 /// clients to the first.
-pub fn start_split_proxy(divergent: DivergentAgents, [first, second]: [SocketAddr; 2]) -> Result<SocketAddr> {
+pub fn start_split_proxy(
+    divergent: DivergentAgents,
+    [first, second]: [SocketAddr; 2],
+) -> Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {

@@ -1,9 +1,9 @@
 //! Helpers that wait for monitors, incidents and notifications to reach an expected state.
 
-use crate::testbed::{Testbed, RECIPIENT, WEBHOOK_CHANNEL};
+use crate::testbed::{RECIPIENT, Testbed, WEBHOOK_CHANNEL};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::{Incident, MonitorRegions};
-use hyperverge_cli::wait::{PollStatus, poll_until, poll_api_until};
+use hyperverge_cli::wait::{PollStatus, poll_api_until, poll_until};
 use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,18 +20,29 @@ impl Testbed {
         let fetch = async || self.client.monitor_regions(monitor).await;
         poll_api_until(description, timeout, fetch, |regions| {
             let snapshot = format!("{regions:?}");
-            Ok(if predicate(&regions) { PollStatus::Ready(regions) } else { PollStatus::Pending(snapshot) })
+            Ok(if predicate(&regions) {
+                PollStatus::Ready(regions)
+            } else {
+                PollStatus::Pending(snapshot)
+            })
         })
         .await
     }
 
     /// Waits until the monitor's verdict is up, and it is up in all `region_count` regions.
-    pub async fn wait_until_up(&self, monitor: &str, region_count: usize, timeout: Duration) -> Result<()> {
+    pub async fn wait_until_up(
+        &self,
+        monitor: &str,
+        region_count: usize,
+        timeout: Duration,
+    ) -> Result<()> {
         self.wait_for_regions(monitor, "every region is up", timeout, |state| {
             let is_up = |item: &hyperverge_cli::client::RegionState| {
                 item.state == "up" && item.last_result_at.is_some()
             };
-            state.verdict == "up" && state.items.len() == region_count && state.items.iter().all(is_up)
+            state.verdict == "up"
+                && state.items.len() == region_count
+                && state.items.iter().all(is_up)
         })
         .await
         .map(drop)
@@ -47,7 +58,8 @@ impl Testbed {
         timeout: Duration,
     ) -> Result<()> {
         let mut initial: BTreeMap<String, Timestamp> = BTreeMap::new();
-        let description = format!("{regions:?} have gone on reporting for {} s", duration.as_secs());
+        let description =
+            format!("{regions:?} have gone on reporting for {} s", duration.as_secs());
         let fetch = async || self.client.monitor_regions(monitor).await;
         poll_api_until(&description, timeout, fetch, |state| {
             let mut reported = BTreeMap::new();
@@ -96,7 +108,12 @@ impl Testbed {
 
     /// Waits until the webhook and email channels have each received exactly `kinds` for
     /// `incident`, in order. Fails immediately on any other notification.
-    pub async fn wait_for_notifications(&self, incident: &str, kinds: &[&str], timeout: Duration) -> Result<()> {
+    pub async fn wait_for_notifications(
+        &self,
+        incident: &str,
+        kinds: &[&str],
+        timeout: Duration,
+    ) -> Result<()> {
         let description = format!("webhook and mail have told {kinds:?}");
         poll_until(&description, timeout, async || {
             let received = self.notification_kinds(incident)?;
@@ -108,7 +125,11 @@ impl Testbed {
                 );
             }
             let is_complete = received.iter().all(|channel| channel.len() == kinds.len());
-            Ok(if is_complete { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{received:?}")) })
+            Ok(if is_complete {
+                PollStatus::Ready(())
+            } else {
+                PollStatus::Pending(format!("{received:?}"))
+            })
         })
         .await
     }
@@ -117,9 +138,9 @@ impl Testbed {
     /// email to [`RECIPIENT`].
     pub fn notification_kinds(&self, incident: &str) -> Result<[Vec<String>; 2]> {
         let webhooks = self.receiver()?.webhooks()?;
-        let webhooks = webhooks
-            .iter()
-            .filter(|webhook| webhook.channel == WEBHOOK_CHANNEL && webhook.incident_id() == incident);
+        let webhooks = webhooks.iter().filter(|webhook| {
+            webhook.channel == WEBHOOK_CHANNEL && webhook.incident_id() == incident
+        });
         let emails = self.receiver()?.emails()?;
         let emails = emails.iter().filter(|email| {
             email.text.contains(incident) && email.envelope_to.iter().any(|to| to == RECIPIENT)

@@ -51,8 +51,10 @@ impl Summary {
         self.agent_incidents += count_incidents("agent");
         self.region_incidents += count_incidents("region");
         self.groups += report.groups.len() as u64;
-        self.votes_lost += report.trust_changes.iter().filter(|change| change.distrusted).count() as u64;
-        let skipped_by_limit = report.confirmations_skipped.iter().filter(|(reason, _)| reason.ends_with("_cap"));
+        self.votes_lost +=
+            report.trust_changes.iter().filter(|change| change.distrusted).count() as u64;
+        let skipped_by_limit =
+            report.confirmations_skipped.iter().filter(|(reason, _)| reason.ends_with("_cap"));
         self.capped_confirmations += skipped_by_limit.map(|(_, count)| count).sum::<u64>();
         self.monitor_changes += report.changes.len() as u64;
         self.coverage.add(&report.coverage);
@@ -87,7 +89,11 @@ impl std::fmt::Display for Summary {
             self.pages, self.suppressed
         )?;
         writeln!(f, "| agents distrusted | {} |", self.votes_lost)?;
-        writeln!(f, "| rounds of confirmation checks refused by a limit | {} |", self.capped_confirmations)?;
+        writeln!(
+            f,
+            "| rounds of confirmation checks refused by a limit | {} |",
+            self.capped_confirmations
+        )?;
         writeln!(
             f,
             "| faults of one target, by monitor | {} checked tightly, {} slowly, {} skipped |",

@@ -149,14 +149,15 @@ impl Arguments {
                 Ok(CommandOutcome::Passed)
             }
             Command::Seeds { from, show: true, .. } => {
-                let generated = generate::scenario(from).map_err(|source| CommandError::Scenario {
-                    path: format!("seed {from}"),
-                    source,
+                let generated = generate::scenario(from).map_err(|source| {
+                    CommandError::Scenario { path: format!("seed {from}"), source }
                 })?;
                 write!(out, "{}", generated.to_toml())?;
                 Ok(CommandOutcome::Passed)
             }
-            Command::Seeds { count, from, keep, .. } => run_seeds(count, from, keep.as_deref(), out),
+            Command::Seeds { count, from, keep, .. } => {
+                run_seeds(count, from, keep.as_deref(), out)
+            }
             Command::Notifications { scenarios, into } => {
                 std::fs::create_dir_all(&into).map_err(|source| CommandError::File {
                     path: into.display().to_string(),
@@ -175,13 +176,14 @@ impl Arguments {
             }
             Command::Partial { seeds } => print_partial_table(seeds, out),
             Command::Compare { seed, show: Some(number), .. } => {
-                let case = compare::case::Case::generate(seed, number).map_err(generated_scenario_error)?;
+                let case = compare::case::Case::generate(seed, number)
+                    .map_err(generated_scenario_error)?;
                 write!(out, "{}", case.scenario.to_toml())?;
                 Ok(CommandOutcome::Passed)
             }
             Command::Compare { faults, seed, json, show: None } => {
-                let comparison =
-                    compare::run(seed, faults, compare::ContenderSet::All).map_err(generated_scenario_error)?;
+                let comparison = compare::run(seed, faults, compare::ContenderSet::All)
+                    .map_err(generated_scenario_error)?;
                 if json {
                     serde_json::to_writer_pretty(&mut *out, &comparison)
                         .map_err(io::Error::from)?;
@@ -189,7 +191,11 @@ impl Arguments {
                 } else {
                     write!(out, "{}", compare::render_tables(&comparison))?;
                 }
-                Ok(if comparison.has_missed_goal() { CommandOutcome::Failed } else { CommandOutcome::Passed })
+                Ok(if comparison.has_missed_goal() {
+                    CommandOutcome::Failed
+                } else {
+                    CommandOutcome::Passed
+                })
             }
         }
     }
@@ -208,14 +214,22 @@ fn run_seeds(
             writeln!(out, "kept {}", campaign::save_failing_scenario(*seed, dir)?.display())?;
         }
     }
-    Ok(if summary.failed_seeds.is_empty() { CommandOutcome::Passed } else { CommandOutcome::Failed })
+    Ok(if summary.failed_seeds.is_empty() {
+        CommandOutcome::Passed
+    } else {
+        CommandOutcome::Failed
+    })
 }
 
 fn print_partial_table(seeds: u64, out: &mut impl Write) -> Result<CommandOutcome, CommandError> {
     let rows = partial::run(seeds).map_err(generated_scenario_error)?;
     writeln!(out, "{}", partial::TABLE_HEADER)?;
     rows.iter().try_for_each(|row| writeln!(out, "{row}"))?;
-    Ok(if rows.iter().all(partial::FailureRateStats::meets_goals) { CommandOutcome::Passed } else { CommandOutcome::Failed })
+    Ok(if rows.iter().all(partial::FailureRateStats::meets_goals) {
+        CommandOutcome::Passed
+    } else {
+        CommandOutcome::Failed
+    })
 }
 
 fn plural(count: usize, noun: &str) -> String {
@@ -252,7 +266,11 @@ pub fn load(path: &Path) -> Result<Scenario, CommandError> {
         .map_err(|source| CommandError::Scenario { path: name.clone(), source })
 }
 
-fn print_report(report: &Report, json: bool, out: &mut impl Write) -> Result<CommandOutcome, CommandError> {
+fn print_report(
+    report: &Report,
+    json: bool,
+    out: &mut impl Write,
+) -> Result<CommandOutcome, CommandError> {
     if json {
         serde_json::to_writer_pretty(&mut *out, report).map_err(io::Error::from)?;
         writeln!(out)?;

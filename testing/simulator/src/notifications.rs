@@ -5,8 +5,8 @@ use crate::scenario::Scenario;
 use crate::world::{Options, World};
 use hyperverge_control_core::ids::{DeliveryId, IncidentId};
 use hyperverge_control_core::notification::{
-    ChannelConfig, ChannelKind, DeliveryContext, Content, Notice, NoticeKind, OutgoingMessage, Payload,
-    compose,
+    ChannelConfig, ChannelKind, Content, DeliveryContext, Notice, NoticeKind, OutgoingMessage,
+    Payload, compose,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::time_text::format_utc;
@@ -24,7 +24,8 @@ pub fn render_page(scenario: &Scenario) -> String {
         let ControlEvent::Notified(sent) = &entry.event else { continue };
         let Some(notice) = &sent.notice else { continue };
         let now = world.control.clock(entry.at);
-        let channels = sent.channels.iter().map(|channel| world.topology.channels[*channel].as_str());
+        let channels =
+            sent.channels.iter().map(|channel| world.topology.channels[*channel].as_str());
         let channels: Vec<&str> = channels.collect();
         let outgoing = build_message(notice, openings.get(&notice.incident_id), &channels, now);
 
@@ -42,7 +43,12 @@ pub fn render_page(scenario: &Scenario) -> String {
     page
 }
 
-fn build_message(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i64) -> OutgoingMessage {
+fn build_message(
+    notice: &Notice,
+    opening: Option<&Notice>,
+    channels: &[&str],
+    now: i64,
+) -> OutgoingMessage {
     let context = DeliveryContext {
         created_at: Timestamp::from_millis(now),
         now: Timestamp::from_millis(now),

@@ -45,7 +45,9 @@ impl FailureRateStats {
         self.runs += 1;
         self.delays_ms.extend(sent_during_fault().next().map(|page| page.at_ms - fault.from_ms));
         self.delays_ms.sort_unstable();
-        if sent_during_fault().count() > 2 || sent_during_fault().any(|page| is_resolution(&page.kind)) {
+        if sent_during_fault().count() > 2
+            || sent_during_fault().any(|page| is_resolution(&page.kind))
+        {
             self.noisy_seeds.push(report.seed);
         }
         if !report.ok || !report.pages.last().is_some_and(|page| is_resolution(&page.kind)) {

@@ -8,7 +8,7 @@
 //! To add a rule, implement [`Rule`] and pass it to [`crate::world::World::attach_rule`].
 
 use crate::control::note::StoredResult;
-use crate::world::topology::{Topology, MonitorIndex};
+use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::notification::NoticeKind;
 
 /// An alerting rule, which turns check results into alerts.

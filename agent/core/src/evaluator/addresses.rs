@@ -19,31 +19,37 @@ pub fn merge_address_results(mut checks: Vec<(IpAddr, Observation)>) -> Observat
 
     checks.sort_by_key(|(address, _)| *address);
     let failed = checks.iter().filter(|(_, observation)| observation.outcome == Outcome::Fail);
-    let failed: Vec<FailedAddress> =
-        failed.map(|(address, observation)| FailedAddress::new(*address, observation.reason)).collect();
+    let failed: Vec<FailedAddress> = failed
+        .map(|(address, observation)| FailedAddress::new(*address, observation.reason))
+        .collect();
     let total = checks.len();
-    let expires_s = checks.iter().filter_map(|(_, observation)| observation.certificate_expires_s).min();
+    let expires_s =
+        checks.iter().filter_map(|(_, observation)| observation.certificate_expires_s).min();
 
     let worst = checks.into_iter().map(|(_, observation)| observation).min_by_key(|observation| {
         let duration = (observation.outcome != Outcome::Fail).then(|| observation.phases.total());
         let expires_s = observation.certificate_expires_s.unwrap_or(i64::MAX);
         (std::cmp::Reverse(observation.outcome), expires_s, std::cmp::Reverse(duration))
     });
-    let no_address = || Observation::new(Outcome::Fail, Some(Reason::DnsNoAddress), "it has no address");
-    let mut merged = Observation { certificate_expires_s: expires_s, ..worst.unwrap_or_else(no_address) };
+    let no_address =
+        || Observation::new(Outcome::Fail, Some(Reason::DnsNoAddress), "it has no address");
+    let mut merged =
+        Observation { certificate_expires_s: expires_s, ..worst.unwrap_or_else(no_address) };
     if failed.is_empty() || total == 1 {
         return merged;
     }
 
     let mut message = merged.take_message();
     if failed.len() < total {
-        let examples = failed.iter().take(MAX_LISTED_ADDRESSES).map(|entry| entry.address.clone()).collect();
+        let examples =
+            failed.iter().take(MAX_LISTED_ADDRESSES).map(|entry| entry.address.clone()).collect();
         let observed = Observed::FailedAddresses { failed: failed.len(), total, examples };
         message = message.prepend(&format!("{observed}: "));
         message.metadata.details.observed = Some(observed);
         (merged.outcome, merged.reason) = (Outcome::Degraded, Some(Reason::SomeAddresses));
     } else {
-        message = message.append(&format!("; all {total} addresses fail ({})", format_addresses(&failed)));
+        message = message
+            .append(&format!("; all {total} addresses fail ({})", format_addresses(&failed)));
     }
     merged.set_message(message.truncated());
     merged.details_mut().failed_addresses = failed;
@@ -51,7 +57,8 @@ pub fn merge_address_results(mut checks: Vec<(IpAddr, Observation)>) -> Observat
 }
 
 fn format_addresses(failed: &[FailedAddress]) -> String {
-    let names: Vec<&str> = failed.iter().take(MAX_LISTED_ADDRESSES).map(|failure| failure.address.as_str()).collect();
+    let names: Vec<&str> =
+        failed.iter().take(MAX_LISTED_ADDRESSES).map(|failure| failure.address.as_str()).collect();
     match failed.len().saturating_sub(MAX_LISTED_ADDRESSES) {
         0 => names.join(", "),
         omitted => format!("{} and {omitted} more", names.join(", ")),

@@ -2,7 +2,7 @@
 //! expressions.
 
 use super::Violation;
-use hyperverge_protocol::expression::{Expression, Facts, CompileError, ResponseUsage};
+use hyperverge_protocol::expression::{CompileError, Expression, Facts, ResponseUsage};
 use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::{Measurements, Reason};
@@ -26,8 +26,10 @@ impl Assertions {
     /// Compiles the expressions in `spec`. A flow step is passed as an `http` spec that contains
     /// only that step.
     pub(super) fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
-        let field_error = |field: String| move |error: CompileError| FieldProblem::new(field, error.to_string());
-        let compile_condition = |field, source| Expression::parse(source, spec.kind).map_err(field_error(field));
+        let field_error =
+            |field: String| move |error: CompileError| FieldProblem::new(field, error.to_string());
+        let compile_condition =
+            |field, source| Expression::parse(source, spec.kind).map_err(field_error(field));
         let compile_named = |field: &str, sources: &BTreeMap<String, String>| {
             let compile = |(name, source): (&String, &String)| {
                 let value = Expression::parse_value(source, spec.kind);
@@ -37,7 +39,8 @@ impl Assertions {
         };
 
         let sources = spec.assert.iter().enumerate();
-        let expressions = sources.map(|(index, source)| compile_condition(format!("assert[{index}]"), source));
+        let expressions =
+            sources.map(|(index, source)| compile_condition(format!("assert[{index}]"), source));
         let step = if spec.kind == Kind::Http { spec.flow.steps.first() } else { None };
         let until = step.and_then(|step| step.until.as_ref());
         Ok(Self {
@@ -51,12 +54,16 @@ impl Assertions {
     }
 
     pub(super) fn required_inputs(&self) -> ResponseUsage {
-        let named = self.measurements.iter().chain(&self.extractions).map(|(_, expression)| expression);
+        let named =
+            self.measurements.iter().chain(&self.extractions).map(|(_, expression)| expression);
         let expressions = self.expressions.iter().chain(named).chain(self.until.as_deref());
-        expressions.map(Expression::response_usage).fold(ResponseUsage::default(), |combined, inputs| ResponseUsage {
-            body: combined.body || inputs.body,
-            headers: combined.headers || inputs.headers,
-        })
+        expressions.map(Expression::response_usage).fold(
+            ResponseUsage::default(),
+            |combined, inputs| ResponseUsage {
+                body: combined.body || inputs.body,
+                headers: combined.headers || inputs.headers,
+            },
+        )
     }
 
     /// Returns the index of the first assertion that requires something to be absent from the body.
@@ -65,12 +72,16 @@ impl Assertions {
     }
 
     pub(super) fn check_required(&self, facts: &Facts<'_>) -> Result<(), Violation> {
-        self.expressions.iter().try_for_each(|expression| expression.verify(facts).map_err(assertion_failure))
+        self.expressions
+            .iter()
+            .try_for_each(|expression| expression.verify(facts).map_err(assertion_failure))
     }
 
     /// Returns `true` if all assertions that read the body pass.
     pub(super) fn body_assertions_pass(&self, facts: &Facts<'_>) -> bool {
-        self.expressions.iter().all(|expression| !expression.response_usage().body || expression.verify(facts).is_ok())
+        self.expressions
+            .iter()
+            .all(|expression| !expression.response_usage().body || expression.verify(facts).is_ok())
     }
 
     /// Checks the step's `until` condition. An error means that the step must be repeated.
@@ -81,7 +92,10 @@ impl Assertions {
     }
 
     /// Evaluates the `take` expressions, returning a name and value or an error for each.
-    pub(super) fn extract_values(&self, facts: &Facts<'_>) -> Vec<Result<(String, Value), Violation>> {
+    pub(super) fn extract_values(
+        &self,
+        facts: &Facts<'_>,
+    ) -> Vec<Result<(String, Value), Violation>> {
         facts.renew_budget();
         let extract = |(name, expression): &(String, Expression)| {
             expression.value(facts).map(|value| (name.clone(), value)).map_err(assertion_failure)
@@ -93,7 +107,10 @@ impl Assertions {
     pub(super) fn measure(&self, facts: &Facts<'_>) -> Measurements {
         facts.renew_budget();
         let expressions = self.measurements.iter();
-        Measurements::new(expressions.filter_map(|(name, expression)| Some((name.clone(), expression.number(facts)?))))
+        Measurements::new(
+            expressions
+                .filter_map(|(name, expression)| Some((name.clone(), expression.number(facts)?))),
+        )
     }
 }
 

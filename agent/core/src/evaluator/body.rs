@@ -4,7 +4,7 @@
 //! expression or assertion needs all of it.
 
 use super::charset::CharsetDecoder;
-use super::{ResponseData, Violation, BodyCapture};
+use super::{BodyCapture, ResponseData, Violation};
 use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
@@ -34,8 +34,9 @@ pub(super) struct BodyRules {
 impl BodyRules {
     pub(super) fn new(spec: &MonitorSpec, needs_full_body: bool) -> Result<Self, FieldProblem> {
         let expect = &spec.expect;
-        let finder =
-            |text: &Option<String>| text.as_ref().map(|needle| Box::new(Finder::new(needle).into_owned()));
+        let finder = |text: &Option<String>| {
+            text.as_ref().map(|needle| Box::new(Finder::new(needle).into_owned()))
+        };
         let regex = expect.body_regex.as_ref().map(|source| {
             Pattern::parse(source)
                 .map(|pattern| (pattern, source.as_str().into()))
@@ -96,7 +97,9 @@ impl BodyRules {
         let Some((regex, source)) = &self.regex else { return Ok(()) };
         match regex.is_match(response.body) {
             Ok(true) => Ok(()),
-            Ok(false) => Err(no_match_violation(response, &format!("match {}", quote(source.as_bytes())))),
+            Ok(false) => {
+                Err(no_match_violation(response, &format!("match {}", quote(source.as_bytes()))))
+            }
             Err(_) => {
                 let message = "the body takes too many steps to match with the expected pattern";
                 Err(Violation::fail(Reason::Body, FailureMessage::trusted(message)))
@@ -118,7 +121,8 @@ impl BodyRules {
             (None, Some(index)) => format!("what `assert[{index}]` forbids"),
             (None, None) => return Ok(()),
         };
-        let message = format!("the body was cut off, and its rest may contain {rule}{RAISE_LIMIT_HINT}");
+        let message =
+            format!("the body was cut off, and its rest may contain {rule}{RAISE_LIMIT_HINT}");
         Err(Violation::degraded(
             Reason::BodyTooLarge,
             FailureMessage::trusted(message).quoting(&rule),
@@ -136,11 +140,13 @@ fn no_match_violation(response: &ResponseData<'_>, expectation: &str) -> Violati
     if !response.is_truncated {
         return Violation::fail(
             Reason::Body,
-            FailureMessage::trusted(format!("the body does not {expectation}")).quoting(expectation),
+            FailureMessage::trusted(format!("the body does not {expectation}"))
+                .quoting(expectation),
         );
     }
-    let message =
-        format!("the body, cut off at the limit, does not {expectation} up to there{RAISE_LIMIT_HINT}");
+    let message = format!(
+        "the body, cut off at the limit, does not {expectation} up to there{RAISE_LIMIT_HINT}"
+    );
     Violation::fail(Reason::BodyTooLarge, FailureMessage::trusted(message).quoting(expectation))
 }
 
@@ -255,7 +261,10 @@ impl<'a> BodyReader<'a> {
             headers,
             body: &self.buffer,
             is_truncated: self.is_truncated,
-            matches: BodyMatches { has_required: found(&self.required), has_forbidden: found(&self.forbidden) },
+            matches: BodyMatches {
+                has_required: found(&self.required),
+                has_forbidden: found(&self.forbidden),
+            },
             ..ResponseData::default()
         }
     }
@@ -324,7 +333,11 @@ mod tests {
         }
     }
 
-    fn read_chunks(rules: &BodyRules, chunks: &[&[u8]], limit: usize) -> (bool, bool, u64, Vec<u8>) {
+    fn read_chunks(
+        rules: &BodyRules,
+        chunks: &[&[u8]],
+        limit: usize,
+    ) -> (bool, bool, u64, Vec<u8>) {
         let mut reader = rules.reader();
         for chunk in chunks {
             if !reader.push(chunk, limit) {
@@ -340,7 +353,10 @@ mod tests {
         let rules = rules_requiring(b"end");
         assert_eq!(read_chunks(&rules, &[b"abcend"], 6), (true, false, 6, b"abcend".to_vec()));
         assert_eq!(read_chunks(&rules, &[b"abcend"], 5), (false, true, 5, b"abcen".to_vec()));
-        assert_eq!(read_chunks(&rules, &[b"abc", b"en", b"d"], 5), (false, true, 5, b"abcen".to_vec()));
+        assert_eq!(
+            read_chunks(&rules, &[b"abc", b"en", b"d"], 5),
+            (false, true, 5, b"abcen".to_vec())
+        );
 
         let long = vec![b'x'; 5_000];
         let (_, is_truncated, bytes, sample) = read_chunks(&rules, &[&long], 10_000);

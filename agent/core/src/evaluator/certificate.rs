@@ -41,12 +41,20 @@ impl CertificateRules {
         }
     }
 
-    pub(super) fn check_required(&self, observation: &Observation, now_s: i64) -> Result<(), Violation> {
+    pub(super) fn check_required(
+        &self,
+        observation: &Observation,
+        now_s: i64,
+    ) -> Result<(), Violation> {
         let violation = self.expect.first_violation(observation, now_s);
         violation.map_or(Ok(()), |(reason, message)| Err(Violation::fail(reason, message)))
     }
 
-    pub(super) fn check_warnings(&self, observation: &Observation, now_s: i64) -> Result<(), Violation> {
+    pub(super) fn check_warnings(
+        &self,
+        observation: &Observation,
+        now_s: i64,
+    ) -> Result<(), Violation> {
         let violation = self.warn.first_violation(observation, now_s);
         violation.map_or(Ok(()), |(reason, message)| Err(Violation::degraded(reason, message)))
     }
@@ -55,7 +63,11 @@ impl CertificateRules {
 impl MinValidity {
     /// Returns the first violated threshold. A missing certificate, as in a plain HTTP check,
     /// violates any threshold.
-    fn first_violation(&self, observation: &Observation, now_s: i64) -> Option<(Reason, FailureMessage)> {
+    fn first_violation(
+        &self,
+        observation: &Observation,
+        now_s: i64,
+    ) -> Option<(Reason, FailureMessage)> {
         let tls = observation.details.as_ref().and_then(|details| details.tls.as_ref());
         let lifetime_s = tls.map_or(0, |tls| tls.lifetime_s);
         let remaining_s = |expires_s: i64| expires_s.saturating_sub(now_s);
@@ -83,7 +95,9 @@ fn check_validity(
 ) -> Option<impl Fn(&str) -> FailureMessage> {
     let (days, percent) = threshold;
     let required = match (days, percent) {
-        (Some(days), _) if remaining_s.is_none_or(|left| left.div_euclid(DAY_S) < i64::from(days)) => {
+        (Some(days), _)
+            if remaining_s.is_none_or(|left| left.div_euclid(DAY_S) < i64::from(days)) =>
+        {
             format!("{days}")
         }
         (_, Some(Percentage(percent))) => {
@@ -111,8 +125,10 @@ fn check_validity(
                 FailureMessage::mismatch(observed, format!("at least {required}"))
             } else {
                 // This is too long for an alert's subject, which shows the reason instead.
-                format!("the certificate{chain_clause} is good for {left}, expected at least {required}")
-                    .into()
+                format!(
+                    "the certificate{chain_clause} is good for {left}, expected at least {required}"
+                )
+                .into()
             }
         }
     })
@@ -138,7 +154,9 @@ mod tests {
             ..TlsFacts::default()
         });
         let rules = CertificateRules::new(&spec);
-        let result = rules.check_required(&observation, NOW_S).and_then(|()| rules.check_warnings(&observation, NOW_S));
+        let result = rules
+            .check_required(&observation, NOW_S)
+            .and_then(|()| rules.check_warnings(&observation, NOW_S));
         result.err().map(|violation| (violation.outcome, violation.reason))
     }
 
@@ -160,7 +178,9 @@ mod tests {
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a monitor");
             let observation = Observation::new(Outcome::Ok, None, "");
             let rules = CertificateRules::new(&spec);
-            let result = rules.check_required(&observation, NOW_S).and_then(|()| rules.check_warnings(&observation, NOW_S));
+            let result = rules
+                .check_required(&observation, NOW_S)
+                .and_then(|()| rules.check_warnings(&observation, NOW_S));
             let result = result.err().map(|violation| (violation.outcome, violation.reason));
             assert_eq!(result, expected, "{sections}");
         }
@@ -225,7 +245,8 @@ mod tests {
             observation.certificate_expires_s = Some(NOW_S + days_left * DAY_S);
             observation.details_mut().tls =
                 Some(TlsFacts { lifetime_s: lifetime * DAY_S, ..TlsFacts::default() });
-            let result = rules.check_warnings(&observation, NOW_S).err().map(|violation| violation.message);
+            let result =
+                rules.check_warnings(&observation, NOW_S).err().map(|violation| violation.message);
             assert_eq!(result.as_deref(), expected, "{lifetime} {days_left}");
         }
     }

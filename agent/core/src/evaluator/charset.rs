@@ -106,9 +106,11 @@ fn decode(decoder: &mut Decoder, chunk: &[u8], is_last: bool) -> Vec<u8> {
 /// UTF-8, because it was readable as ASCII.
 fn declared_encoding(prefix: &[u8]) -> Option<&'static Encoding> {
     let text = String::from_utf8_lossy(prefix).to_ascii_lowercase();
-    let from_meta_tag =
-        || text.split("<meta").skip(1).find_map(|tag| attribute_value(tag.split('>').next()?, CHARSET));
-    let from_xml_declaration = || attribute_value(text.trim_start().strip_prefix("<?xml")?.split('>').next()?, ENCODING);
+    let from_meta_tag = || {
+        text.split("<meta").skip(1).find_map(|tag| attribute_value(tag.split('>').next()?, CHARSET))
+    };
+    let from_xml_declaration =
+        || attribute_value(text.trim_start().strip_prefix("<?xml")?.split('>').next()?, ENCODING);
     let encoding = Encoding::for_label(from_xml_declaration().or_else(from_meta_tag)?)?;
     Some(if encoding == UTF_16BE || encoding == UTF_16LE { UTF_8 } else { encoding })
 }
@@ -164,7 +166,10 @@ mod tests {
                 assert!(text.contains("Störung"), "{content_type:?}, {chunk}: {text}");
             }
         }
-        assert_eq!(decode_in_chunks(Some("text/html; charset=gbk"), b"\xd5\xfd\xb3\xa3", 1), "正常");
+        assert_eq!(
+            decode_in_chunks(Some("text/html; charset=gbk"), b"\xd5\xfd\xb3\xa3", 1),
+            "正常"
+        );
     }
 
     #[test]

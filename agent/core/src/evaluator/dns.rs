@@ -52,8 +52,13 @@ impl DnsRules {
         })
     }
 
-    pub(super) fn check_required(&self, observation: &Observation, response: &ResponseData<'_>) -> Result<(), Violation> {
-        let Some(facts) = observation.details.as_ref().and_then(|details| details.dns.as_ref()) else {
+    pub(super) fn check_required(
+        &self,
+        observation: &Observation,
+        response: &ResponseData<'_>,
+    ) -> Result<(), Violation> {
+        let Some(facts) = observation.details.as_ref().and_then(|details| details.dns.as_ref())
+        else {
             return Ok(());
         };
         self.check_rcode(facts)?;
@@ -108,7 +113,11 @@ impl DnsRules {
             .iter()
             .filter_map(|data| RecordData::parse(self.record_type, data).ok())
             .collect();
-        if let Some(missing) = self.answers.iter().find(|expected| !found.iter().any(|actual| actual.is_equivalent(expected))) {
+        if let Some(missing) = self
+            .answers
+            .iter()
+            .find(|expected| !found.iter().any(|actual| actual.is_equivalent(expected)))
+        {
             let found = format_records(&found);
             return fail(
                 format!("expected the {record} record {missing}, found {found}"),
@@ -116,7 +125,9 @@ impl DnsRules {
             );
         }
 
-        let unexpected = found.iter().find(|actual| !self.answers.iter().any(|expected| actual.is_equivalent(expected)));
+        let unexpected = found
+            .iter()
+            .find(|actual| !self.answers.iter().any(|expected| actual.is_equivalent(expected)));
         // Records that can't be parsed count as unexpected.
         let unparsed_count = facts.answers.len() - found.len() + opaque_record_count;
         match unexpected {
@@ -145,7 +156,11 @@ impl DnsRules {
         })
     }
 
-    fn check_authority(&self, facts: &DnsFacts, response: &ResponseData<'_>) -> Result<(), Violation> {
+    fn check_authority(
+        &self,
+        facts: &DnsFacts,
+        response: &ResponseData<'_>,
+    ) -> Result<(), Violation> {
         let fail = |message: FailureMessage| Err(Violation::fail(Reason::DnsAuthority, message));
         match self.authoritative {
             Some(true) if !facts.authoritative => {
@@ -189,7 +204,8 @@ fn parse_records(
 
 /// Formats the first few records for use in a message.
 fn format_records(records: &[impl ToString]) -> String {
-    let listed: Vec<String> = records.iter().take(MAX_LISTED_RECORDS).map(ToString::to_string).collect();
+    let listed: Vec<String> =
+        records.iter().take(MAX_LISTED_RECORDS).map(ToString::to_string).collect();
     match records.len().saturating_sub(MAX_LISTED_RECORDS) {
         _ if records.is_empty() => "none".to_owned(),
         0 => listed.join(", "),
@@ -213,7 +229,10 @@ mod tests {
         let authority: Vec<String> = authority.iter().map(ToString::to_string).collect();
         let response = ResponseData { authority: &authority, ..ResponseData::default() };
         let evaluator = Evaluator::new(&spec).expect("a judge");
-        evaluator.evaluate(&observation, &response, 0).err().map(|violation| (violation.outcome, violation.reason))
+        evaluator
+            .evaluate(&observation, &response, 0)
+            .err()
+            .map(|violation| (violation.outcome, violation.reason))
     }
 
     fn dns_response(rcode: &str, answers: &[&str]) -> DnsFacts {
@@ -258,7 +277,10 @@ mod tests {
         };
         let records = ["10 mail.example.", "20 other.example."];
         assert_eq!(evaluate(&mx(""), dns_response("NOERROR", &records), &[]), None);
-        assert_eq!(evaluate(&mx(r#", "answers_only": true"#), dns_response("NOERROR", &records), &[]), mismatch);
+        assert_eq!(
+            evaluate(&mx(r#", "answers_only": true"#), dns_response("NOERROR", &records), &[]),
+            mismatch
+        );
         assert_eq!(
             evaluate(&mx(r#", "answers_only": true"#), dns_response("NOERROR", &records[..1]), &[]),
             None

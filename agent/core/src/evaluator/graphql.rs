@@ -12,7 +12,8 @@ const MAX_ERROR_CHARS: usize = 200;
 
 pub(super) fn check_required(facts: &Facts<'_>) -> Result<(), Violation> {
     let fail = |message: String| Violation::fail(Reason::Response, message);
-    let response = facts.body_as_json().map_err(|error| fail(format!("no GraphQL answer: {error}")))?;
+    let response =
+        facts.body_as_json().map_err(|error| fail(format!("no GraphQL answer: {error}")))?;
     let errors = match &response["errors"] {
         Value::Null => &[],
         Value::Array(errors) => errors.as_slice(),
@@ -20,9 +21,7 @@ pub(super) fn check_required(facts: &Facts<'_>) -> Result<(), Violation> {
     };
     let Some(first) = errors.first() else {
         let has_data = response["data"].is_object();
-        return has_data
-            .then_some(())
-            .ok_or_else(|| fail("the GraphQL answer has no data".into()));
+        return has_data.then_some(()).ok_or_else(|| fail("the GraphQL answer has no data".into()));
     };
 
     let count = match errors.len() {
@@ -30,6 +29,8 @@ pub(super) fn check_required(facts: &Facts<'_>) -> Result<(), Violation> {
         count => format!("{count} errors"),
     };
     let server_message = first["message"].as_str().or(first.as_str());
-    let detail = server_message.map(|message| format!(": {}", excerpt(message, MAX_ERROR_CHARS))).unwrap_or_default();
+    let detail = server_message
+        .map(|message| format!(": {}", excerpt(message, MAX_ERROR_CHARS)))
+        .unwrap_or_default();
     Err(fail(format!("the GraphQL answer has {count}{detail}")))
 }

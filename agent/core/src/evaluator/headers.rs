@@ -43,11 +43,13 @@ impl HeaderRules {
     }
 
     pub(super) fn check_required(&self, response: &ResponseData<'_>) -> Result<(), Violation> {
-        match_headers(&self.expect, response).map_err(|message| Violation::fail(Reason::Header, message))
+        match_headers(&self.expect, response)
+            .map_err(|message| Violation::fail(Reason::Header, message))
     }
 
     pub(super) fn check_warnings(&self, response: &ResponseData<'_>) -> Result<(), Violation> {
-        match_headers(&self.warn, response).map_err(|message| Violation::degraded(Reason::Header, message))
+        match_headers(&self.warn, response)
+            .map_err(|message| Violation::degraded(Reason::Header, message))
     }
 }
 

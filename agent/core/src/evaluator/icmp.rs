@@ -68,7 +68,7 @@ fn jitter_violation(facts: &IcmpFacts, limit: Span) -> Option<FailureMessage> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{ResponseData, Evaluator};
+    use super::super::{Evaluator, ResponseData};
     use super::*;
     use hyperverge_protocol::outcome::Outcome;
 
@@ -81,7 +81,10 @@ mod tests {
         let facts =
             IcmpFacts { sent, received, jitter_us: Some(jitter_us), ..IcmpFacts::default() };
         observation.details_mut().icmp = Some(facts);
-        Evaluator::new(&spec).expect("rules").evaluate(&observation, &ResponseData::default(), 0).err()
+        Evaluator::new(&spec)
+            .expect("rules")
+            .evaluate(&observation, &ResponseData::default(), 0)
+            .err()
     }
 
     #[test]

@@ -35,13 +35,17 @@ impl LatencyRules {
     }
 
     pub(super) fn check_warnings(&self, observation: &Observation) -> Result<(), Violation> {
-        self.warn.check(observation).map_err(|message| Violation::degraded(Reason::Latency, message))
+        self.warn
+            .check(observation)
+            .map_err(|message| Violation::degraded(Reason::Latency, message))
     }
 }
 
 impl Limits {
     fn check(&self, observation: &Observation) -> Result<(), FailureMessage> {
-        first_byte_violation(observation, self.first_byte).or_else(|| latency_violation(observation, self.total)).map_or(Ok(()), Err)
+        first_byte_violation(observation, self.first_byte)
+            .or_else(|| latency_violation(observation, self.total))
+            .map_or(Ok(()), Err)
     }
 }
 
@@ -91,7 +95,8 @@ fn describe_dominant_phase(phases: &Phases) -> Option<(SlowPhase, u64)> {
         (phases.processing, SlowPhase::Processing),
         (phases.transfer, SlowPhase::Transfer),
     ];
-    let measured = || labelled_phases.iter().filter_map(|(elapsed, name)| Some(((*elapsed)?, name)));
+    let measured =
+        || labelled_phases.iter().filter_map(|(elapsed, name)| Some(((*elapsed)?, name)));
     let (elapsed, name) = measured().find(|(elapsed, _)| *elapsed > phases.total() / 2)?;
     (measured().count() > 1).then(|| (*name, whole_millis(elapsed)))
 }

@@ -29,7 +29,7 @@ mod schema;
 mod status;
 
 pub use addresses::merge_address_results;
-pub use body::{BodyReader, BodyMatches};
+pub use body::{BodyMatches, BodyReader};
 use hyperverge_protocol::expression::{Facts, Values};
 use hyperverge_protocol::failure::{FailureMessage, MessageMetadata};
 use hyperverge_protocol::limits::LARGE_BODY_FACTOR;
@@ -172,18 +172,27 @@ impl Evaluator {
 
     /// Evaluates a response and extracts values and measurements from it, parsing the body only
     /// once.
-    pub fn evaluate_and_extract(&self, observation: &Observation, response: &ResponseData<'_>, now_ms: i64) -> Evaluation {
+    pub fn evaluate_and_extract(
+        &self,
+        observation: &Observation,
+        response: &ResponseData<'_>,
+        now_ms: i64,
+    ) -> Evaluation {
         let facts = self.expression_context(observation, response, now_ms);
         let assertions = &self.assertions;
         let until_result = assertions.check_until(&facts);
         let mut extracted = Vec::new();
         let is_pending = until_result.is_err();
-        let mut result = until_result.and_then(|()| self.check_rules(observation, response, &facts, now_ms));
+        let mut result =
+            until_result.and_then(|()| self.check_rules(observation, response, &facts, now_ms));
 
         for value in assertions.extract_values(&facts) {
             match value {
                 Ok(value) => extracted.push(value),
-                Err(_) if result.as_ref().is_err_and(|violation| violation.outcome == Outcome::Fail) => {}
+                Err(_)
+                    if result
+                        .as_ref()
+                        .is_err_and(|violation| violation.outcome == Outcome::Fail) => {}
                 Err(failure) => result = Err(failure),
             }
         }
@@ -197,12 +206,22 @@ impl Evaluator {
         response: &ResponseData<'_>,
         now_ms: i64,
     ) -> Result<(), Violation> {
-        self.check_rules(observation, response, &self.expression_context(observation, response, now_ms), now_ms)
+        self.check_rules(
+            observation,
+            response,
+            &self.expression_context(observation, response, now_ms),
+            now_ms,
+        )
     }
 
     /// Returns `true` if reading more of a stream can't improve the result, because the body rules
     /// already pass or a forbidden string was found.
-    pub fn can_stop_reading(&self, observation: &Observation, response: &ResponseData<'_>, now_ms: i64) -> bool {
+    pub fn can_stop_reading(
+        &self,
+        observation: &Observation,
+        response: &ResponseData<'_>,
+        now_ms: i64,
+    ) -> bool {
         let facts = self.expression_context(observation, response, now_ms);
         response.matches.has_forbidden
             || (self.body.check_required(response).is_ok()
@@ -231,7 +250,10 @@ impl Evaluator {
         self.latency.check_required(observation)?;
         self.assertions.check_required(facts)?;
 
-        self.body.check_warnings(response, response.is_truncated.then(|| self.assertions.first_negative_assertion()).flatten())?;
+        self.body.check_warnings(
+            response,
+            response.is_truncated.then(|| self.assertions.first_negative_assertion()).flatten(),
+        )?;
         self.headers.check_warnings(response)?;
         self.schemas.check_warnings(facts)?;
         self.dns.check_warnings(observation)?;
@@ -240,8 +262,14 @@ impl Evaluator {
         self.latency.check_warnings(observation)
     }
 
-    fn expression_context<'a>(&self, observation: &'a Observation, response: &ResponseData<'a>, now_ms: i64) -> Facts<'a> {
-        let facts = Facts::new(observation, response.headers, response.body, response.is_truncated, now_ms);
+    fn expression_context<'a>(
+        &self,
+        observation: &'a Observation,
+        response: &ResponseData<'a>,
+        now_ms: i64,
+    ) -> Facts<'a> {
+        let facts =
+            Facts::new(observation, response.headers, response.body, response.is_truncated, now_ms);
         facts.with_values(response.values).with_factor(self.limit_multiplier)
     }
 }
@@ -267,7 +295,8 @@ mod tests {
         let mut observation = Observation::new(Outcome::Ok, None, "");
         observation.phases.processing = Some(Duration::from_millis(500));
         observation.certificate_expires_s = Some(10 * 24 * 3600);
-        let violation = evaluator_with(overrides).evaluate(&observation, &ResponseData::default(), 0).err()?;
+        let violation =
+            evaluator_with(overrides).evaluate(&observation, &ResponseData::default(), 0).err()?;
         Some((violation.outcome, violation.reason))
     }
 
@@ -301,10 +330,16 @@ mod tests {
         let options_for = |overrides| evaluator_with(overrides).capture_options();
         let options = |body, headers| CaptureOptions { body, headers };
         assert_eq!(options_for(json!({})), options(BodyCapture::Count, false));
-        assert_eq!(options_for(json!({ "expect": { "body": "x" } })), options(BodyCapture::Search, false));
+        assert_eq!(
+            options_for(json!({ "expect": { "body": "x" } })),
+            options(BodyCapture::Search, false)
+        );
         let headers = json!({ "expect": { "body_without": "x", "headers": { "a": "." } } });
         assert_eq!(options_for(headers), options(BodyCapture::Search, true));
-        assert_eq!(options_for(json!({ "expect": { "body_regex": "x" } })), options(BodyCapture::Buffer, false));
+        assert_eq!(
+            options_for(json!({ "expect": { "body_regex": "x" } })),
+            options(BodyCapture::Buffer, false)
+        );
         let status = json!({ "assert": ["response.status == 200"] });
         assert_eq!(options_for(status), options(BodyCapture::Count, false));
         let both = json!({ "assert": ["response.json().a == response.headers.b"] });

@@ -33,11 +33,13 @@ impl SchemaRules {
     }
 
     pub(super) fn check_required(&self, facts: &Facts<'_>) -> Result<(), Violation> {
-        validate(self.expect.as_deref(), facts).map_err(|message| Violation::fail(Reason::Schema, message))
+        validate(self.expect.as_deref(), facts)
+            .map_err(|message| Violation::fail(Reason::Schema, message))
     }
 
     pub(super) fn check_warnings(&self, facts: &Facts<'_>) -> Result<(), Violation> {
-        validate(self.warn.as_deref(), facts).map_err(|message| Violation::degraded(Reason::Schema, message))
+        validate(self.warn.as_deref(), facts)
+            .map_err(|message| Violation::degraded(Reason::Schema, message))
     }
 }
 

@@ -8,11 +8,11 @@ mod progress;
 #[cfg(test)]
 mod tests;
 
-pub use progress::{StallDetector, Stall};
+pub use progress::{Stall, StallDetector};
 
 use crate::limits::{
-    CONNECT_STAGGER_MS, ROUTE_PENALTY_RANGE_MS, ACK_TIMEOUT_PENALTY_MS, FALLBACK_DELAY_MS, FAILBACK_INTERVAL_MS,
-    ROUTE_STABLE_MS, FAILOVER_INTERVAL_MS,
+    ACK_TIMEOUT_PENALTY_MS, CONNECT_STAGGER_MS, FAILBACK_INTERVAL_MS, FAILOVER_INTERVAL_MS,
+    FALLBACK_DELAY_MS, ROUTE_PENALTY_RANGE_MS, ROUTE_STABLE_MS,
 };
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -30,10 +30,10 @@ impl Route {
     /// Creates a WebSocket route from a URL, or a QUIC route from `host:port`.
     pub fn from_address(address: &str) -> Self {
         if address.contains("://") {
-Self::WebSocket(address.to_owned())
-} else {
-Self::Quic(address.to_owned())
-}
+            Self::WebSocket(address.to_owned())
+        } else {
+            Self::Quic(address.to_owned())
+        }
     }
 
     pub fn address(&self) -> &str {
@@ -120,14 +120,21 @@ impl Routes {
         if now_ms - self.connected_ms >= ROUTE_STABLE_MS {
             penalty.stall_count = 0;
         }
-        let base_penalty_ms = if stall == Stall::Silent { ROUTE_PENALTY_RANGE_MS.0 } else { ACK_TIMEOUT_PENALTY_MS };
-        penalty.avoided_until_ms = now_ms + (base_penalty_ms << penalty.stall_count.min(16)).min(ROUTE_PENALTY_RANGE_MS.1);
+        let base_penalty_ms =
+            if stall == Stall::Silent { ROUTE_PENALTY_RANGE_MS.0 } else { ACK_TIMEOUT_PENALTY_MS };
+        penalty.avoided_until_ms =
+            now_ms + (base_penalty_ms << penalty.stall_count.min(16)).min(ROUTE_PENALTY_RANGE_MS.1);
         penalty.stall_count = penalty.stall_count.saturating_add(1);
     }
 
     /// Returns the alternative routes to try while connected through `current`, or an empty list if
     /// no search is due.
-    pub fn poll_alternatives(&mut self, current: &Route, stall: Option<Stall>, now_ms: i64) -> Vec<Attempt> {
+    pub fn poll_alternatives(
+        &mut self,
+        current: &Route,
+        stall: Option<Stall>,
+        now_ms: i64,
+    ) -> Vec<Attempt> {
         let (last_ms, last_stall) = self.last_search;
         let interval_ms = if stall.is_some() { FAILOVER_INTERVAL_MS } else { FAILBACK_INTERVAL_MS };
         if now_ms - last_ms < interval_ms && (stall.is_none() || stall == last_stall) {
@@ -144,7 +151,9 @@ impl Routes {
                 candidates.filter(|route| !route.is_websocket()).filter(is_usable).collect()
             }
             // Also retry the current address, because it may reach a different replica.
-            Some(Stall::Silent) => candidates.filter(|route| *route != current).chain([current]).collect(),
+            Some(Stall::Silent) => {
+                candidates.filter(|route| *route != current).chain([current]).collect()
+            }
         };
         self.stagger(routes.into_iter(), now_ms)
     }
@@ -164,7 +173,10 @@ impl Routes {
         for (group_index, routes) in (0..).zip(routes.chunk_by(|a, b| group(a) == group(b))) {
             attempts.extend((0..).zip(routes).map(|(index, route): (i64, _)| {
                 let offset_ms = (index * CONNECT_STAGGER_MS).min(FALLBACK_DELAY_MS);
-                Attempt { route: (*route).clone(), delay_ms: group_index * FALLBACK_DELAY_MS + offset_ms }
+                Attempt {
+                    route: (*route).clone(),
+                    delay_ms: group_index * FALLBACK_DELAY_MS + offset_ms,
+                }
             }));
         }
         attempts

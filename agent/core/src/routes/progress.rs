@@ -1,6 +1,6 @@
 //! Detects connections that are open but making no progress.
 
-use crate::limits::{SILENCE_TIMEOUT_MS, ACK_TIMEOUT_MS};
+use crate::limits::{ACK_TIMEOUT_MS, SILENCE_TIMEOUT_MS};
 
 /// The way in which a session has stalled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +44,8 @@ impl StallDetector {
     }
 
     pub fn stall(&self, now_ms: i64) -> Option<Stall> {
-        let has_elapsed = |since: Option<i64>, limit| since.is_some_and(|since| now_ms - since >= limit);
+        let has_elapsed =
+            |since: Option<i64>, limit| since.is_some_and(|since| now_ms - since >= limit);
         if has_elapsed(self.silent_since_ms, SILENCE_TIMEOUT_MS) {
             return Some(Stall::Silent);
         }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::limits::{SILENCE_TIMEOUT_MS, ACK_TIMEOUT_MS};
+use crate::limits::{ACK_TIMEOUT_MS, SILENCE_TIMEOUT_MS};
 
 const URL: &str = "https://example.com";
 
@@ -35,8 +35,14 @@ fn websocket_session_fails_back_to_quic() {
     let current = Route::from_address(URL);
     routes.handle_connected(0);
     assert_eq!(routes.poll_alternatives(&current, None, FAILBACK_INTERVAL_MS - 1), []);
-    assert_eq!(delays(&routes.poll_alternatives(&current, None, FAILBACK_INTERVAL_MS)), [("a:1", 0)]);
-    assert_eq!(routes.poll_alternatives(&Route::from_address("a:1"), None, 10 * FAILBACK_INTERVAL_MS), []);
+    assert_eq!(
+        delays(&routes.poll_alternatives(&current, None, FAILBACK_INTERVAL_MS)),
+        [("a:1", 0)]
+    );
+    assert_eq!(
+        routes.poll_alternatives(&Route::from_address("a:1"), None, 10 * FAILBACK_INTERVAL_MS),
+        []
+    );
 }
 
 #[test]

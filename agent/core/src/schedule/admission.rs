@@ -19,7 +19,8 @@
 
 use super::entry::Entry;
 use crate::limits::{
-    SLOW_QUOTA_EIGHTHS, INITIAL_STARTS_PER_TICK, MIN_STARTS_PER_TICK, MAX_STARTS_PER_TICK, TARGET_TICK_US,
+    INITIAL_STARTS_PER_TICK, MAX_STARTS_PER_TICK, MIN_STARTS_PER_TICK, SLOW_QUOTA_EIGHTHS,
+    TARGET_TICK_US,
 };
 use std::collections::BTreeMap;
 
@@ -81,7 +82,10 @@ pub(super) struct Admission {
 
 impl Admission {
     pub(super) fn new(limits: ConcurrencyLimits) -> Self {
-        let limits = ConcurrencyLimits { in_flight: limits.in_flight.max(1), per_target: limits.per_target.max(1) };
+        let limits = ConcurrencyLimits {
+            in_flight: limits.in_flight.max(1),
+            per_target: limits.per_target.max(1),
+        };
         Self {
             limits,
             in_flight: 0,
@@ -127,7 +131,12 @@ impl Admission {
 
     /// Queues an entry at its previous position, or at the back if it has none. Returns the
     /// position.
-    pub(super) fn enqueue(&mut self, entry_index: usize, previous_position: Option<u64>, is_slow: bool) -> u64 {
+    pub(super) fn enqueue(
+        &mut self,
+        entry_index: usize,
+        previous_position: Option<u64>,
+        is_slow: bool,
+    ) -> u64 {
         let queue_position = previous_position.unwrap_or_else(|| {
             self.next_queue_position += 1;
             self.next_queue_position
@@ -186,9 +195,12 @@ impl Admission {
     /// Returns the first queue position that isn't blocked by the slow quota, and whether its
     /// monitor is slow.
     fn front(&self) -> Option<(u64, bool)> {
-        let fast = self.ready.fast.first_key_value().map(|(queue_position, _)| (*queue_position, false));
-        let first_slow = self.ready.slow.first_key_value().map(|(queue_position, _)| (*queue_position, true));
-        let first_slow_allowed = if self.slow_in_flight < self.slow_quota() { first_slow } else { None };
+        let fast =
+            self.ready.fast.first_key_value().map(|(queue_position, _)| (*queue_position, false));
+        let first_slow =
+            self.ready.slow.first_key_value().map(|(queue_position, _)| (*queue_position, true));
+        let first_slow_allowed =
+            if self.slow_in_flight < self.slow_quota() { first_slow } else { None };
         [fast, first_slow_allowed].into_iter().flatten().min()
     }
 
@@ -221,7 +233,9 @@ impl Admission {
     /// Called when the target gains capacity, or when an unparked entry didn't use that capacity.
     pub(super) fn unpark(&mut self, target: usize) {
         for is_slow in [false, true] {
-            if let Some((queue_position, entry_index)) = self.targets[target].parked.queue_mut(is_slow).pop_first() {
+            if let Some((queue_position, entry_index)) =
+                self.targets[target].parked.queue_mut(is_slow).pop_first()
+            {
                 self.ready.queue_mut(is_slow).insert(queue_position, entry_index);
             }
         }

@@ -21,7 +21,7 @@
 #[cfg(doc)]
 use crate::limits::MAX_IN_FLIGHT_PER_MONITOR;
 use crate::limits::{MAX_ACTIVE_CONFIRMATIONS, MAX_CONFIRMATION_SKEW_MS, MAX_SEEN_CONFIRMATIONS};
-use hyperverge_protocol::limits::{MAX_CONFIRMATION_TTL, CONFIRMATION_SPACING, STREAK_MAX};
+use hyperverge_protocol::limits::{CONFIRMATION_SPACING, MAX_CONFIRMATION_TTL, STREAK_MAX};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -140,7 +140,8 @@ impl Confirmations {
             return Err(ConfirmationError::Expired);
         }
         let is_too_far_ahead = |ms: i64, limit_ms: i64| ms.saturating_sub(now_ms) > limit_ms;
-        if is_too_far_ahead(round.requested_at_ms, MAX_CONFIRMATION_SKEW_MS) || is_too_far_ahead(round.expires_ms, LIFETIME_MS + MAX_CONFIRMATION_SKEW_MS)
+        if is_too_far_ahead(round.requested_at_ms, MAX_CONFIRMATION_SKEW_MS)
+            || is_too_far_ahead(round.expires_ms, LIFETIME_MS + MAX_CONFIRMATION_SKEW_MS)
         {
             return Err(ConfirmationError::TooFar);
         }
@@ -151,7 +152,9 @@ impl Confirmations {
         let entry_index = entry.ok_or(ConfirmationError::NotHeld)?;
         let replaced = self.active.iter().position(|active| active.round.monitor == round.monitor);
         let other_count = self.active.len() - usize::from(replaced.is_some());
-        if other_count >= MAX_ACTIVE_CONFIRMATIONS || self.seen_orders.len() >= MAX_SEEN_CONFIRMATIONS {
+        if other_count >= MAX_ACTIVE_CONFIRMATIONS
+            || self.seen_orders.len() >= MAX_SEEN_CONFIRMATIONS
+        {
             return Err(ConfirmationError::Full);
         }
 
@@ -160,7 +163,14 @@ impl Confirmations {
         }
         self.seen_orders.insert(round.id, round.expires_ms);
         let next_check_ms = Some(now_ms.max(round.requested_at_ms));
-        self.active.push(ActiveRound { round, entry_index, checks_started: 0, checks_failed: 0, next_check_ms, overlap_at_ms: None });
+        self.active.push(ActiveRound {
+            round,
+            entry_index,
+            checks_started: 0,
+            checks_failed: 0,
+            next_check_ms,
+            overlap_at_ms: None,
+        });
         Ok(())
     }
 
@@ -168,7 +178,9 @@ impl Confirmations {
     /// stepped back.
     pub(super) fn remove_expired(&mut self, now_ms: i64) {
         let latest_start_ms = now_ms.saturating_add(MAX_CONFIRMATION_SKEW_MS);
-        self.active.retain(|active| now_ms < active.round.expires_ms && active.round.requested_at_ms <= latest_start_ms);
+        self.active.retain(|active| {
+            now_ms < active.round.expires_ms && active.round.requested_at_ms <= latest_start_ms
+        });
     }
 
     /// Cancels all rounds. Their order IDs are retained for deduplication.
@@ -191,7 +203,11 @@ impl Confirmations {
     }
 
     /// Records the start of the next check in an active round.
-    pub(super) fn on_check_started(&mut self, round_index: usize, now_ms: i64) -> ConfirmationCheck {
+    pub(super) fn on_check_started(
+        &mut self,
+        round_index: usize,
+        now_ms: i64,
+    ) -> ConfirmationCheck {
         let active = &mut self.active[round_index];
         active.checks_started += 1;
         active.overlap_at_ms = None;
@@ -201,7 +217,12 @@ impl Confirmations {
 
     /// Returns `true` and schedules a retry if the monitor's running check is too recent for
     /// another check to overlap with it.
-    pub(super) fn defer_if_too_soon(&mut self, round_index: usize, elapsed_ms: i64, now_ms: i64) -> bool {
+    pub(super) fn defer_if_too_soon(
+        &mut self,
+        round_index: usize,
+        elapsed_ms: i64,
+        now_ms: i64,
+    ) -> bool {
         let too_soon = elapsed_ms < SPACING_MS;
         if too_soon {
             let overlap_at_ms = now_ms.saturating_add(SPACING_MS - elapsed_ms.max(0));
@@ -211,8 +232,16 @@ impl Confirmations {
     }
 
     /// Records a check's result. Does nothing if the round has already ended.
-    pub(super) fn on_check_finished(&mut self, check: ConfirmationCheck, succeeded: bool, now_ms: i64) {
-        let Some(round_index) = self.active.iter().position(|active| active.round.id == check.id) else { return };
+    pub(super) fn on_check_finished(
+        &mut self,
+        check: ConfirmationCheck,
+        succeeded: bool,
+        now_ms: i64,
+    ) {
+        let Some(round_index) = self.active.iter().position(|active| active.round.id == check.id)
+        else {
+            return;
+        };
         let active = &mut self.active[round_index];
         active.checks_failed += 1;
         if succeeded || active.checks_failed >= active.round.max_failures {
@@ -224,7 +253,8 @@ impl Confirmations {
 
     /// Returns the earliest time after `after_ms` at which a check may start.
     pub(super) fn next_wakeup_after(&self, after_ms: Option<i64>) -> Option<i64> {
-        let times = self.active.iter().flat_map(|active| [active.next_check_ms, active.overlap_at_ms]);
+        let times =
+            self.active.iter().flat_map(|active| [active.next_check_ms, active.overlap_at_ms]);
         times.flatten().filter(|next| after_ms.is_none_or(|after| *next > after)).min()
     }
 }

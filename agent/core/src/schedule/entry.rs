@@ -78,9 +78,14 @@ impl<C> AssignedMonitor<C> {
 impl<C> Entry<C> {
     /// Creates an entry for a new assignment, skipping slots up to `resumed_ms`, which a previous
     /// process already reported.
-    pub(super) fn new(assignment: AssignedMonitor<C>, target_index: usize, resumed_ms: Option<i64>) -> Self {
+    pub(super) fn new(
+        assignment: AssignedMonitor<C>,
+        target_index: usize,
+        resumed_ms: Option<i64>,
+    ) -> Self {
         let resumed = resumed_ms.map(|through| assignment.slot_at(through) + 1);
-        let next_slot = resumed.map_or(assignment.first_slot, |slot| slot.max(assignment.first_slot));
+        let next_slot =
+            resumed.map_or(assignment.first_slot, |slot| slot.max(assignment.first_slot));
         Self {
             assignment,
             next_slot,
@@ -112,7 +117,8 @@ impl<C> Entry<C> {
     /// Sets the final slot of an assignment that is absent from the new set.
     pub(super) fn retire(self, issued_ms: i64) -> Self {
         // If an earlier set already removed the assignment, keep the final slot from that set.
-        let last = self.last_slot.unwrap_or_else(|| self.assignment.last_slot_before_handover(issued_ms));
+        let last =
+            self.last_slot.unwrap_or_else(|| self.assignment.last_slot_before_handover(issued_ms));
         Self { last_slot: Some(last), ..self.reset_queue_state() }
     }
 
@@ -161,7 +167,12 @@ impl<C> Entry<C> {
 
     /// Records a finished check. If two checks overlapped, the one that started later determines
     /// `is_failing`.
-    pub(super) fn on_check_finished(&mut self, started_boot_ms: i64, is_slow: bool, succeeded: Option<bool>) {
+    pub(super) fn on_check_finished(
+        &mut self,
+        started_boot_ms: i64,
+        is_slow: bool,
+        succeeded: Option<bool>,
+    ) {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.is_slow = is_slow;
         if let Some(succeeded) = succeeded

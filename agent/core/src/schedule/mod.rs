@@ -32,12 +32,15 @@ mod slot;
 mod tests;
 mod waiting;
 
-use crate::limits::{MAX_SLOT_WAIT_MS, CLOCK_JUMP_THRESHOLD_MS, LATE_STARTS_PER_SECOND, MAX_IN_FLIGHT_PER_MONITOR, SLOW_CHECK_THRESHOLD_MS};
+use crate::limits::{
+    CLOCK_JUMP_THRESHOLD_MS, LATE_STARTS_PER_SECOND, MAX_IN_FLIGHT_PER_MONITOR, MAX_SLOT_WAIT_MS,
+    SLOW_CHECK_THRESHOLD_MS,
+};
 use crate::missed::{MissedRange, MissedReason};
 pub use admission::ConcurrencyLimits;
 use admission::{Admission, StartDecision};
 use confirmation::Confirmations;
-pub use confirmation::{ConfirmationRound, ConfirmationCheck, ConfirmationError};
+pub use confirmation::{ConfirmationCheck, ConfirmationError, ConfirmationRound};
 pub use slot::{AssignedMonitor, DueCheck, Effect, Now, ResumeState, Ticket};
 
 use entry::{Entry, Queue, WaitingSlot};
@@ -132,12 +135,16 @@ impl<C: Clone> Schedule<C> {
 
     /// Queues all slots that have become due, and starts as many as the limits allow.
     pub fn handle_timeout(&mut self, now: Now) {
-        let clock_jumped = self.last_tick_ms.is_some_and(|last| now.control_ms - last > CLOCK_JUMP_THRESHOLD_MS);
+        let clock_jumped =
+            self.last_tick_ms.is_some_and(|last| now.control_ms - last > CLOCK_JUMP_THRESHOLD_MS);
         self.last_tick_ms = Some(now.control_ms);
         if now.boot_ms >= self.expires_boot_ms && !self.idle {
             self.go_idle();
         }
-        if self.processed_through_ms.is_some_and(|frontier| frontier - now.control_ms > CLOCK_JUMP_THRESHOLD_MS) {
+        if self
+            .processed_through_ms
+            .is_some_and(|frontier| frontier - now.control_ms > CLOCK_JUMP_THRESHOLD_MS)
+        {
             self.rewind(now.control_ms);
         }
         if self.idle || self.stopped {
@@ -158,7 +165,11 @@ impl<C: Clone> Schedule<C> {
     }
 
     /// Accepts an order for confirmation checks. The caller must have verified its signature.
-    pub fn handle_confirmation(&mut self, round: ConfirmationRound, now: Now) -> Result<(), ConfirmationError> {
+    pub fn handle_confirmation(
+        &mut self,
+        round: ConfirmationRound,
+        now: Now,
+    ) -> Result<(), ConfirmationError> {
         let matches_round = |entry: &Entry<C>| {
             let is_assigned = entry.last_slot.is_none();
             is_assigned && entry.assignment.series_key() == (round.monitor, round.revision)
@@ -188,7 +199,8 @@ impl<C: Clone> Schedule<C> {
     pub fn is_urgent(&self, ticket: Ticket, outcome: Outcome) -> bool {
         self.running.get(&ticket).is_some_and(|running| {
             let entry = running.entry_index.and_then(|entry_index| self.entries.get(entry_index));
-            running.confirmation.is_some() || entry.is_some_and(|entry| entry.is_failing == is_success(outcome))
+            running.confirmation.is_some()
+                || entry.is_some_and(|entry| entry.is_failing == is_success(outcome))
         })
     }
 
@@ -201,7 +213,11 @@ impl<C: Clone> Schedule<C> {
     fn finish(&mut self, ticket: Ticket, succeeded: Option<bool>, now: Now) {
         let Some(running) = self.running.remove(&ticket) else { return };
         match running.confirmation {
-            Some(check) => self.confirmations.on_check_finished(check, succeeded.unwrap_or(false), now.control_ms),
+            Some(check) => self.confirmations.on_check_finished(
+                check,
+                succeeded.unwrap_or(false),
+                now.control_ms,
+            ),
             None => {
                 self.outstanding.remove(&(running.due_ms, ticket));
             }
@@ -209,8 +225,13 @@ impl<C: Clone> Schedule<C> {
 
         self.admission.on_check_finished(running.target_index, running.is_slow);
         if let Some(entry_index) = running.entry_index {
-            let is_slow = now.boot_ms.saturating_sub(running.started_boot_ms) >= SLOW_CHECK_THRESHOLD_MS;
-            self.entries[entry_index].on_check_finished(running.started_boot_ms, is_slow, succeeded);
+            let is_slow =
+                now.boot_ms.saturating_sub(running.started_boot_ms) >= SLOW_CHECK_THRESHOLD_MS;
+            self.entries[entry_index].on_check_finished(
+                running.started_boot_ms,
+                is_slow,
+                succeeded,
+            );
             self.enqueue(entry_index);
         }
         if !self.stopped {
@@ -221,9 +242,11 @@ impl<C: Clone> Schedule<C> {
     /// Records that a started check will produce no result, and reports its slot (if any) as
     /// missed.
     pub fn handle_abandoned(&mut self, ticket: Ticket, reason: MissedReason, now: Now) {
-        let owns_slot = |running: &&RunningCheck| !running.is_stale && running.confirmation.is_none();
+        let owns_slot =
+            |running: &&RunningCheck| !running.is_stale && running.confirmation.is_none();
         if let Some(running) = self.running.get(&ticket).filter(owns_slot) {
-            let missed = MissedRange::single(running.monitor, running.revision, running.slot, reason);
+            let missed =
+                MissedRange::single(running.monitor, running.revision, running.slot, reason);
             self.effects.push_back(Effect::Missed(missed));
         }
         self.finish(ticket, None, now);
@@ -283,7 +306,8 @@ impl<C: Clone> Schedule<C> {
     /// reported as missed. Returns `None` until the first assignment set is applied.
     pub fn complete_through(&self, now_ms: i64) -> Option<i64> {
         let processed_through = self.processed_through_ms?.min(now_ms);
-        let before_outstanding = self.outstanding.first().map(|(due_ms, _)| due_ms.saturating_sub(1));
+        let before_outstanding =
+            self.outstanding.first().map(|(due_ms, _)| due_ms.saturating_sub(1));
         Some(before_outstanding.map_or(processed_through, |limit| limit.min(processed_through)))
     }
 
@@ -345,7 +369,9 @@ impl<C: Clone> Schedule<C> {
             }
             // Only overlap with a running check if that check appears to be hanging.
             let elapsed_ms = now.boot_ms.saturating_sub(entry.started_boot_ms);
-            if entry.in_flight > 0 && self.confirmations.defer_if_too_soon(round_index, elapsed_ms, now.control_ms) {
+            if entry.in_flight > 0
+                && self.confirmations.defer_if_too_soon(round_index, elapsed_ms, now.control_ms)
+            {
                 continue;
             }
             match self.admission.admit_confirmation(entry.target_index) {
@@ -353,7 +379,13 @@ impl<C: Clone> Schedule<C> {
                     let slot = entry.assignment.slot_at(now.control_ms);
                     let check = self.confirmations.on_check_started(round_index, now.control_ms);
                     let ticket = self.allocate_ticket();
-                    self.launch(active.entry_index, ticket, (slot, now.control_ms), Some(check), now);
+                    self.launch(
+                        active.entry_index,
+                        ticket,
+                        (slot, now.control_ms),
+                        Some(check),
+                        now,
+                    );
                 }
                 StartDecision::NextTick => self.is_confirmation_throttled = true,
                 StartDecision::AtCapacity => {}

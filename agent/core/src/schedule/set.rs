@@ -1,7 +1,7 @@
 //! Updates the schedule for a new assignment set or a backward clock step.
 
 use super::{AssignedMonitor, Effect, Entry, MissedReason, Now, ResumeState, Schedule, SeriesKey};
-use crate::limits::{MAX_SLOT_WAIT_MS, CLOCK_JUMP_THRESHOLD_MS};
+use crate::limits::{CLOCK_JUMP_THRESHOLD_MS, MAX_SLOT_WAIT_MS};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -42,7 +42,8 @@ impl<C: Clone> Schedule<C> {
         let mut seen_monitors = BTreeSet::new();
         for assignment in set {
             if seen_monitors.insert(assignment.monitor) {
-                let entry = self.build_entry(assignment, &mut old_entries, &mut targets, now.control_ms);
+                let entry =
+                    self.build_entry(assignment, &mut old_entries, &mut targets, now.control_ms);
                 self.entries.push(entry);
             }
         }
@@ -97,7 +98,8 @@ impl<C: Clone> Schedule<C> {
             }
             None => {
                 let entry = self.new_entry(assignment, target, now_ms);
-                let previous = old_entries.range((series.0, u64::MIN)..=(series.0, u64::MAX)).next_back();
+                let previous =
+                    old_entries.range((series.0, u64::MIN)..=(series.0, u64::MAX)).next_back();
                 match previous {
                     Some((_, previous)) => entry.inherit_status(previous),
                     None => entry,
@@ -106,7 +108,12 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    fn new_entry(&mut self, assignment: AssignedMonitor<C>, target: usize, now_ms: i64) -> Entry<C> {
+    fn new_entry(
+        &mut self,
+        assignment: AssignedMonitor<C>,
+        target: usize,
+        now_ms: i64,
+    ) -> Entry<C> {
         let latest = assignment.slot_at(now_ms.saturating_add(CLOCK_JUMP_THRESHOLD_MS));
         self.resume.forget_after(assignment.series_key(), latest);
         Entry::new(assignment, target, self.resume.complete_through_ms)

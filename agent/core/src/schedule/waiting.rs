@@ -1,7 +1,10 @@
 //! Queues slots as they become due, and expires those that wait too long.
 
 use super::{Entry, MissedReason, Queue, Schedule, WaitingSlot};
-use crate::limits::{MAX_SLOT_WAIT_MS, LATE_THRESHOLD_MS, LATE_STARTS_PER_SECOND, CATCH_UP_WINDOW_MS, LONG_INTERVAL_MS};
+use crate::limits::{
+    CATCH_UP_WINDOW_MS, LATE_STARTS_PER_SECOND, LATE_THRESHOLD_MS, LONG_INTERVAL_MS,
+    MAX_SLOT_WAIT_MS,
+};
 use crate::missed::MissedRange;
 use crate::schedule::Effect;
 use std::cmp::Reverse;
@@ -22,7 +25,11 @@ impl<C: Clone> Schedule<C> {
         }
 
         if self.late_queue.len() > previous_late_count {
-            let infrequent_count = self.late_queue.iter().take_while(|(due, _)| has_distant_next_slot(*due, now_ms)).count();
+            let infrequent_count = self
+                .late_queue
+                .iter()
+                .take_while(|(due, _)| has_distant_next_slot(*due, now_ms))
+                .count();
             let divisor = i64::try_from(infrequent_count).unwrap_or(i64::MAX).max(1);
             self.late_spacing_ms = (CATCH_UP_WINDOW_MS / divisor).clamp(1, DEFAULT_LATE_SPACING_MS);
         }
@@ -52,7 +59,8 @@ impl<C: Clone> Schedule<C> {
         let is_late = now_ms.saturating_sub(due_ms) > LATE_THRESHOLD_MS;
         let late_reason = is_late.then_some(reason);
         let deadline_ms = now_ms.saturating_add(MAX_SLOT_WAIT_MS);
-        let waiting = WaitingSlot { slot: latest, due_ms, ticket, is_late, late_reason, deadline_ms };
+        let waiting =
+            WaitingSlot { slot: latest, due_ms, ticket, is_late, late_reason, deadline_ms };
         self.entries[entry_index].waiting = Some(waiting);
         self.outstanding.insert((due_ms, ticket));
         self.wait_deadlines.push_back((deadline_ms, entry_index, ticket));
@@ -67,14 +75,21 @@ impl<C: Clone> Schedule<C> {
     }
 
     /// Reports `first..=last` as missed, except for slots that a previous process already reported.
-    fn report_missed_range(&mut self, entry_index: usize, mut first: i64, last: i64, reason: MissedReason) {
+    fn report_missed_range(
+        &mut self,
+        entry_index: usize,
+        mut first: i64,
+        last: i64,
+        reason: MissedReason,
+    ) {
         if first > last {
             return;
         }
 
         let assignment = &self.entries[entry_index].assignment;
         let key = |slot| (assignment.monitor, assignment.revision, slot);
-        let already_reported: Vec<_> = self.resume.reported_slots.range(key(first)..=key(last)).copied().collect();
+        let already_reported: Vec<_> =
+            self.resume.reported_slots.range(key(first)..=key(last)).copied().collect();
         for reported in already_reported {
             if first < reported.2 {
                 let missed = self.entries[entry_index].missed_range(first, reported.2 - 1, reason);
@@ -113,7 +128,8 @@ impl<C: Clone> Schedule<C> {
     /// positions for the next slot.
     pub(super) fn expire_waiting_slots(&mut self, now_ms: i64) {
         while let Some(&(deadline_ms, entry_index, ticket)) = self.wait_deadlines.front() {
-            let is_waiting = self.entries[entry_index].waiting.is_some_and(|slot| slot.ticket == ticket);
+            let is_waiting =
+                self.entries[entry_index].waiting.is_some_and(|slot| slot.ticket == ticket);
             if is_waiting && deadline_ms > now_ms {
                 break;
             }
@@ -152,7 +168,8 @@ impl<C: Clone> Schedule<C> {
                 self.late_queue.insert((Reverse(next_ms), entry_index));
             }
         } else if entry.join_queue(Queue::Ready) {
-            entry.queue_position = Some(self.admission.enqueue(entry_index, entry.queue_position, entry.is_slow));
+            entry.queue_position =
+                Some(self.admission.enqueue(entry_index, entry.queue_position, entry.is_slow));
         }
     }
 
@@ -160,7 +177,9 @@ impl<C: Clone> Schedule<C> {
     pub(super) fn promote_late_slots(&mut self, now_ms: i64) {
         // Clamp the next start time, so that a suspend or clock step causes neither a burst of
         // starts nor a long wait.
-        self.next_late_start_ms = self.next_late_start_ms.clamp(now_ms - DEFAULT_LATE_SPACING_MS, now_ms + DEFAULT_LATE_SPACING_MS);
+        self.next_late_start_ms = self
+            .next_late_start_ms
+            .clamp(now_ms - DEFAULT_LATE_SPACING_MS, now_ms + DEFAULT_LATE_SPACING_MS);
         while self.admission.has_capacity() && self.next_late_start_ms <= now_ms {
             let Some((next_ms, entry_index)) = self.late_queue.pop_first() else { break };
             let entry = &mut self.entries[entry_index];
@@ -168,7 +187,8 @@ impl<C: Clone> Schedule<C> {
                 entry.waiting = Some(WaitingSlot { is_late: false, ..waiting });
                 self.enqueue(entry_index);
                 let is_infrequent = has_distant_next_slot(next_ms, now_ms);
-                self.next_late_start_ms += if is_infrequent { self.late_spacing_ms } else { DEFAULT_LATE_SPACING_MS };
+                self.next_late_start_ms +=
+                    if is_infrequent { self.late_spacing_ms } else { DEFAULT_LATE_SPACING_MS };
             }
         }
     }

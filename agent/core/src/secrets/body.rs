@@ -51,7 +51,9 @@ impl SecretCollector {
                 values.iter().for_each(|value| self.add_json(value, is_sensitive));
             }
             serde_json::Value::Object(fields) => {
-                fields.iter().for_each(|(name, value)| self.add_json(value, is_sensitive || is_sensitive_name(name)));
+                fields.iter().for_each(|(name, value)| {
+                    self.add_json(value, is_sensitive || is_sensitive_name(name))
+                });
             }
             _ => {}
         }
@@ -173,7 +175,10 @@ mod tests {
             ("payload=%7B%22p%22%3A%22hunter2%22%7D", "hunter2"),
         ] {
             let found = secrets_in(body);
-            assert!(found.iter().any(|candidate| candidate == secret), "{body}: {secret} in {found:?}");
+            assert!(
+                found.iter().any(|candidate| candidate == secret),
+                "{body}: {secret} in {found:?}"
+            );
         }
     }
 

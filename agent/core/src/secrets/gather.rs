@@ -170,7 +170,8 @@ impl SecretCollector {
     /// Adds a flow step's URL, headers and body. Placeholders are stripped, because only the
     /// literal text can be a secret.
     fn add_flow_step(&mut self, target: &str, step: &FlowStep) {
-        let strip_placeholders = |text: &str, separator: &str| expand_template(text, |_| separator.to_owned());
+        let strip_placeholders =
+            |text: &str, separator: &str| expand_template(text, |_| separator.to_owned());
         self.add_url(&strip_placeholders(&step.address(target), "&"));
         for (name, value) in &step.headers {
             self.add_header(name, strip_placeholders(value, " ").trim());
@@ -305,7 +306,10 @@ mod tests {
             (json!({"tls": {"key": "-----BEGIN KEY-----\nMIIabc\n-----END KEY-----"}}), "MIIabc"),
         ] {
             let found = secrets_in(spec.clone());
-            assert!(found.iter().any(|candidate| candidate == secret), "{spec}: {secret} in {found:?}");
+            assert!(
+                found.iter().any(|candidate| candidate == secret),
+                "{spec}: {secret} in {found:?}"
+            );
         }
     }
 

@@ -10,23 +10,30 @@ use super::gather::is_sensitive_name;
 use hyperverge_protocol::limits::MAX_DETAIL_TEXT_BYTES;
 use hyperverge_protocol::outcome::ResponseHeader;
 use hyperverge_protocol::redaction::fields::names;
-use hyperverge_protocol::redaction::{ELLIPSIS, MIN_FRAGMENT_BYTES, MIN_TOKEN_BYTES, is_credential};
+use hyperverge_protocol::redaction::{
+    ELLIPSIS, MIN_FRAGMENT_BYTES, MIN_TOKEN_BYTES, is_credential,
+};
 
 /// Header name suffixes that contain a sensitive keyword, but are kept because they explain
 /// failures.
 const SAFE_NAME_SUFFIXES: [&str; 3] = ["-authenticate", "error-code", "status-code"];
 /// Lowercase substrings that indicate credentials in a header value. `eyj` is the start of a JWT.
-const CREDENTIAL_MARKERS: [&str; 6] = ["eyj", "digest ", "negotiate ", "ntlm ", "bearer ", "basic "];
+const CREDENTIAL_MARKERS: [&str; 6] =
+    ["eyj", "digest ", "negotiate ", "ntlm ", "bearer ", "basic "];
 
 /// Drops cookies and replaces potentially secret values with `***`. Header names must be lowercase.
 pub fn sanitise_headers(headers: &[(String, String)]) -> Vec<ResponseHeader> {
-    let tokens: Vec<&str> = headers.iter().filter_map(|(name, value)| secret_prefix(name, value)).collect();
+    let tokens: Vec<&str> =
+        headers.iter().filter_map(|(name, value)| secret_prefix(name, value)).collect();
     let mut sanitised = headers.iter().filter(|(name, _)| !is_cookie(name)).map(|(name, value)| {
         let truncated = truncate_value(value);
         let is_secret = has_secret_name(name)
             || has_credentials(name, &truncated)
             || tokens.iter().any(|token| search_window(value, truncated.len()).contains(token));
-        ResponseHeader { name: name.clone(), value: if is_secret { MASK.to_owned() } else { truncated } }
+        ResponseHeader {
+            name: name.clone(),
+            value: if is_secret { MASK.to_owned() } else { truncated },
+        }
     });
     ResponseHeader::bounded(&mut sanitised)
 }
@@ -51,15 +58,16 @@ fn has_secret_name(name: &str) -> bool {
 
 /// Returns a prefix of the header's secret, for detecting it in other headers.
 fn secret_prefix<'a>(name: &str, value: &'a str) -> Option<&'a str> {
-    extract_secret(name, value).map(|secret| &secret[..secret.floor_char_boundary(MIN_FRAGMENT_BYTES)])
+    extract_secret(name, value)
+        .map(|secret| &secret[..secret.floor_char_boundary(MIN_FRAGMENT_BYTES)])
 }
 
 fn extract_secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
     let secret = if is_cookie(name) {
-value.split(';').next()?.split_once('=')?.1.trim_matches([' ', '"'])
-} else {
-has_secret_name(name).then_some(value)?
-};
+        value.split(';').next()?.split_once('=')?.1.trim_matches([' ', '"'])
+    } else {
+        has_secret_name(name).then_some(value)?
+    };
     (secret.len() >= MIN_TOKEN_BYTES).then_some(secret)
 }
 
@@ -84,10 +92,12 @@ fn has_credentials(name: &str, value: &str) -> bool {
     let is_challenge = name.ends_with("-authenticate") && value.contains('"');
     let mut words = value.split([' ', ',', ';', '&', '{']);
     let is_secret = |word: &str| {
-        let is_sensitive_pair = word.split_once(['=', ':']).is_some_and(|(name, _)| is_sensitive_name(name));
+        let is_sensitive_pair =
+            word.split_once(['=', ':']).is_some_and(|(name, _)| is_sensitive_name(name));
         is_sensitive_pair || (word.contains("://") && word.contains('@'))
     };
-    (!is_challenge && CREDENTIAL_MARKERS.iter().any(|part| value.contains(part))) || words.any(is_secret)
+    (!is_challenge && CREDENTIAL_MARKERS.iter().any(|part| value.contains(part)))
+        || words.any(is_secret)
 }
 
 #[cfg(test)]

@@ -16,12 +16,14 @@ mod preview;
 use hyperverge_protocol::limits::MAX_DETAIL_TEXT_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Details, Observation, Outcome};
-use hyperverge_protocol::redaction::{ELLIPSIS, MAX_SECRET_BYTES, MASK, Redactor, MIN_SECRET_BYTES};
+use hyperverge_protocol::redaction::{
+    ELLIPSIS, MASK, MAX_SECRET_BYTES, MIN_SECRET_BYTES, Redactor,
+};
 use memchr::memmem;
 use std::sync::OnceLock;
 
-pub use headers::{secrets_in_headers, sanitise_headers};
-pub use preview::{redact_preview, build_response_preview};
+pub use headers::{sanitise_headers, secrets_in_headers};
+pub use preview::{build_response_preview, redact_preview};
 
 /// Maximum number of secrets to search for per monitor. Above this, all text is redacted.
 const MAX_SECRETS: usize = 256;
@@ -113,7 +115,8 @@ impl Secrets {
     }
 
     fn redact_text(&self, text: &mut String, truncation_points: &[usize]) {
-        *text = String::from_utf8_lossy(&self.redact_bytes(text.as_bytes(), truncation_points)).into_owned();
+        *text = String::from_utf8_lossy(&self.redact_bytes(text.as_bytes(), truncation_points))
+            .into_owned();
     }
 
     fn redact_bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> {
@@ -150,14 +153,18 @@ mod tests {
     #[test]
     fn received_secret_containing_configured_secret_is_fully_redacted() {
         let secrets = Secrets::from_values(vec![b"probe".to_vec()], MAX_SECRETS);
-        let mut observation = Observation::new(Outcome::Fail, Some(Reason::Body), "a1probe2b, k4Jq81Lm");
+        let mut observation =
+            Observation::new(Outcome::Fail, Some(Reason::Body), "a1probe2b, k4Jq81Lm");
         secrets.redact(&mut observation, &["a1probe2b".to_owned(), "Bearer k4Jq81Lm".to_owned()]);
         assert_eq!(observation.message, "***, ***");
     }
 
     #[test]
     fn ellipsis_marks_truncation_in_messages_but_not_samples() {
-        let secrets = Secrets::from_values(vec![b"hunter2".to_vec(), "a\u{2026}b\u{2026}c".into()], MAX_SECRETS);
+        let secrets = Secrets::from_values(
+            vec![b"hunter2".to_vec(), "a\u{2026}b\u{2026}c".into()],
+            MAX_SECRETS,
+        );
         let mut observation = Observation::new(
             Outcome::Fail,
             Some(Reason::Body),
@@ -175,7 +182,8 @@ mod tests {
         secrets.redact(&mut Observation::new(Outcome::Ok, None, ""), &[]);
         assert!(secrets.redactor.get().is_none());
         let redact_failure = || {
-            secrets.redact(&mut Observation::new(Outcome::Fail, Some(Reason::Body), "hunter2"), &[]);
+            secrets
+                .redact(&mut Observation::new(Outcome::Fail, Some(Reason::Body), "hunter2"), &[]);
             secrets.redactor.get().map(std::ptr::from_ref)
         };
         assert!(redact_failure().is_some());
@@ -185,9 +193,12 @@ mod tests {
     #[test]
     fn too_many_secrets_redacts_all_text() {
         let redact_with = |count: usize| {
-            let secrets =
-                Secrets::from_values((0..count).map(|n| format!("key-{n:04}").into()).collect(), MAX_SECRETS);
-            let mut observation = Observation::new(Outcome::Fail, Some(Reason::Body), "has key-0007");
+            let secrets = Secrets::from_values(
+                (0..count).map(|n| format!("key-{n:04}").into()).collect(),
+                MAX_SECRETS,
+            );
+            let mut observation =
+                Observation::new(Outcome::Fail, Some(Reason::Body), "has key-0007");
             observation.sample = b"key-0007 and text".to_vec();
             secrets.redact(&mut observation, &[]);
             (observation.message, String::from_utf8(observation.sample).expect("text"))

@@ -4,7 +4,7 @@
 //! well as those that the monitor sends. JSON bodies stay valid, so that the control plane can find
 //! fields with sensitive names.
 
-use super::gather::{SecretCollector, from_spec, from_received};
+use super::gather::{SecretCollector, from_received, from_spec};
 use super::{MASK, Secrets, json, sanitise_headers};
 use hyperverge_protocol::limits::{MAX_DETAIL_TEXT_BYTES, MAX_PREVIEW_BYTES};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -25,7 +25,8 @@ pub fn build_response_preview(
     is_truncated: bool,
 ) -> PreviewAnswer {
     // Decode a few extra bytes, so that a character spanning the limit isn't corrupted.
-    let decoded = String::from_utf8_lossy(&body[..body.len().min(MAX_PREVIEW_BYTES + size_of::<char>())]);
+    let decoded =
+        String::from_utf8_lossy(&body[..body.len().min(MAX_PREVIEW_BYTES + size_of::<char>())]);
     let truncated = is_truncated || decoded.len() > MAX_PREVIEW_BYTES;
     let text = decoded[..decoded.floor_char_boundary(MAX_PREVIEW_BYTES)]
         .trim_start_matches('\u{feff}')
@@ -47,8 +48,9 @@ pub fn redact_preview(preview: &mut Preview, spec: &MonitorSpec, received_secret
         let _parse_result = collector.add_json_documents(value);
     }
 
-    let secrets =
-        |spec: &MonitorSpec| Secrets::from_values([from_spec(spec), collector.0.clone()].concat(), usize::MAX);
+    let secrets = |spec: &MonitorSpec| {
+        Secrets::from_values([from_spec(spec), collector.0.clone()].concat(), usize::MAX)
+    };
     let mut spec_without_bodies = spec.clone();
     (spec_without_bodies.http.body, spec_without_bodies.http.graphql) = (None, None);
     spec_without_bodies.flow.steps.iter_mut().for_each(|step| step.body = None);
@@ -94,7 +96,8 @@ fn redact_json(body: &str, value_secrets: &Secrets, key_secrets: &Secrets) -> Op
         if redacted == text {
             output.push_str(raw_tokens[index]);
         } else {
-            let replacement = if raw_tokens[index].starts_with('"') { redacted.as_str() } else { MASK };
+            let replacement =
+                if raw_tokens[index].starts_with('"') { redacted.as_str() } else { MASK };
             output.push_str(&Value::from(replacement).to_string());
         }
     }

@@ -21,8 +21,9 @@ mod tests;
 
 use crate::Lane;
 use crate::limits::{
-    BACKLOG_WINDOW, BUSY_BACKOFF_RANGE_MS, DEFAULT_HEARTBEAT_INTERVAL_MS, HEARTBEAT_RANGE_MS, MAX_UNANSWERED_HEARTBEATS,
-    LIVE_WINDOW, REJECTED_BACKOFF_MS, WELCOME_TIMEOUT_MS, SEQUENCE_MISMATCH_BACKOFF_MS,
+    BACKLOG_WINDOW, BUSY_BACKOFF_RANGE_MS, DEFAULT_HEARTBEAT_INTERVAL_MS, HEARTBEAT_RANGE_MS,
+    LIVE_WINDOW, MAX_UNANSWERED_HEARTBEATS, REJECTED_BACKOFF_MS, SEQUENCE_MISMATCH_BACKOFF_MS,
+    WELCOME_TIMEOUT_MS,
 };
 use hyperverge_protocol::wire::{BatchAcknowledged, HeartbeatReply, Refusal, RefusalCode, Welcome};
 use lane::LaneSender;
@@ -186,7 +187,8 @@ impl Session {
         }
 
         let expected = |lane: Lane| {
-            let lane_state = welcome.lanes.iter().find(|state| Lane::from_wire(state.lane) == Some(lane));
+            let lane_state =
+                welcome.lanes.iter().find(|state| Lane::from_wire(state.lane) == Some(lane));
             lane_state.map(|state| state.next_number)
         };
         self.effects.push_back(Effect::Reconcile {
@@ -208,7 +210,8 @@ impl Session {
 
     /// Handles a heartbeat response. Responses that match no outstanding heartbeat are ignored.
     pub fn handle_heartbeat_reply(&mut self, reply: &HeartbeatReply) {
-        let Some(index) = self.unanswered_heartbeats.iter().position(|sent| *sent == reply.boot_time_ms)
+        let Some(index) =
+            self.unanswered_heartbeats.iter().position(|sent| *sent == reply.boot_time_ms)
         else {
             return;
         };

@@ -94,7 +94,10 @@ fn sequence_mismatch_resends_from_expected_number() {
     let missing =
         Refusal { expected_number: 2, ..rejection(RefusalCode::WrongNumber, Lane::Live, 4) };
     session.handle_rejection(&missing, resume_at);
-    assert_eq!(drain_effects(&mut session, resume_at), [Effect::Disconnect(DisconnectReason::SequenceMismatch)]);
+    assert_eq!(
+        drain_effects(&mut session, resume_at),
+        [Effect::Disconnect(DisconnectReason::SequenceMismatch)]
+    );
 }
 
 #[test]
@@ -131,7 +134,9 @@ fn rejected_agent_disconnects_and_keeps_batches() {
         session.handle_connected(0);
         drain_effects(&mut session, 0);
         session.handle_rejection(&Refusal { code: code.into(), ..Refusal::default() }, 0);
-        let [Effect::Disconnect(reason)] = &drain_effects(&mut session, 0)[..] else { panic!("{code:?}") };
+        let [Effect::Disconnect(reason)] = &drain_effects(&mut session, 0)[..] else {
+            panic!("{code:?}")
+        };
         assert!(reason.is_rejection());
         assert_eq!(session.next_wakeup(0), None);
         assert_eq!(session.unacked_count(Lane::Live), 1, "and loses nothing");
@@ -158,7 +163,10 @@ fn heartbeat_and_welcome_timeouts_close_session() {
     session.handle_disconnected();
     session.handle_connected(now);
     session.handle_timeout(now + WELCOME_TIMEOUT_MS);
-    assert!(drain_effects(&mut session, now).contains(&Effect::Disconnect(DisconnectReason::WelcomeTimeout)));
+    assert!(
+        drain_effects(&mut session, now)
+            .contains(&Effect::Disconnect(DisconnectReason::WelcomeTimeout))
+    );
 }
 
 #[derive(Debug, Clone)]
@@ -246,8 +254,10 @@ impl Simulation {
             Step::Drop => drop(self.wire.pop_back()),
             Step::Busy => {
                 if let Some((lane, number)) = self.wire.pop_front() {
-                    let busy =
-                        Refusal { retry_after_ms: 50, ..rejection(RefusalCode::Busy, lane, number) };
+                    let busy = Refusal {
+                        retry_after_ms: 50,
+                        ..rejection(RefusalCode::Busy, lane, number)
+                    };
                     self.session.handle_rejection(&busy, self.now);
                 }
             }
@@ -281,7 +291,9 @@ impl Simulation {
         while let Some(effect) = self.session.poll_effect(self.now, true) {
             match effect {
                 Effect::SendBatch { lane, number } => {
-                    assert!(last_sent.insert(lane, number).is_none_or(|previous| previous < number));
+                    assert!(
+                        last_sent.insert(lane, number).is_none_or(|previous| previous < number)
+                    );
                     self.wire.push_back((lane, number));
                 }
                 Effect::SendHeartbeat { .. } => {

@@ -40,8 +40,13 @@ impl Spool {
 
         let routine_quota = self.limits.bytes / 8 * SPOOL_ROUTINE_QUOTA_EIGHTHS;
         let oldest = self.oldest_unacked_ms();
-        let exceeds_max_age = oldest.is_some_and(|oldest| now_ms.saturating_sub(oldest) > self.limits.age_ms);
-        if new_size > routine_quota || exceeds_max_age { Admission::FailuresOnly } else { Admission::All }
+        let exceeds_max_age =
+            oldest.is_some_and(|oldest| now_ms.saturating_sub(oldest) > self.limits.age_ms);
+        if new_size > routine_quota || exceeds_max_age {
+            Admission::FailuresOnly
+        } else {
+            Admission::All
+        }
     }
 
     fn oldest_unacked_ms(&self) -> Option<i64> {
@@ -57,7 +62,11 @@ impl Spool {
 ///
 /// Successes are dropped first. Confirmation checks are kept as long as failures are, because the
 /// control plane is waiting for them. They have no slot, so dropping them leaves no gap.
-pub fn apply_admission(rows: Vec<ResultRow>, admission: Admission, gaps: &mut Vec<MissedRange>) -> Vec<ResultRow> {
+pub fn apply_admission(
+    rows: Vec<ResultRow>,
+    admission: Admission,
+    gaps: &mut Vec<MissedRange>,
+) -> Vec<ResultRow> {
     let mut kept = Vec::new();
     for row in rows {
         let is_success = row.outcome == Outcome::Ok as i32;

@@ -63,7 +63,8 @@ impl Spool {
             return ReconcileOutcome::InSync;
         }
 
-        let first_available = index.unacked.range(expected..).next().map_or(index.next_number, |(number, _)| *number);
+        let first_available =
+            index.unacked.range(expected..).next().map_or(index.next_number, |(number, _)| *number);
         if first_available - expected > MAX_FILLER_BATCHES {
             return ReconcileOutcome::GapTooLarge { expected, first_available };
         }

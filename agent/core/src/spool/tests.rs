@@ -57,7 +57,11 @@ fn live_complete_through_stops_at_backlog() {
     // Simulate a disconnect that sends two batches to the backlog.
     seal(&mut spool, Lane::Backlog, 1, 200);
     seal(&mut spool, Lane::Backlog, 1, 300);
-    assert_eq!(live_complete_through(&spool), Some(100), "all before them was sealed to be sent before");
+    assert_eq!(
+        live_complete_through(&spool),
+        Some(100),
+        "all before them was sealed to be sent before"
+    );
     assert_eq!(spool.complete_through(Lane::Backlog, 900), Some(900));
     seal(&mut spool, Lane::Live, 1, 400);
     spool.handle_acknowledged(Lane::Backlog, 1).expect("waits");
@@ -130,7 +134,11 @@ fn dropped_confirmation_check_leaves_no_gap() {
     for (admission, kept) in
         [(Admission::All, 1), (Admission::FailuresOnly, 1), (Admission::Nothing, 0)]
     {
-        assert_eq!(apply_admission(vec![row.clone()], admission, &mut gaps).len(), kept, "{admission:?}");
+        assert_eq!(
+            apply_admission(vec![row.clone()], admission, &mut gaps).len(),
+            kept,
+            "{admission:?}"
+        );
     }
     assert!(gaps.is_empty());
 }

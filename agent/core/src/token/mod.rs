@@ -37,7 +37,8 @@ impl TokenResponse {
     /// Returns the token's lifetime in milliseconds.
     pub fn lifetime_ms(&self) -> i64 {
         let parse_string = || self.expires_in.as_str()?.trim().parse().ok();
-        let seconds = self.expires_in.as_f64().or_else(parse_string).filter(|seconds| *seconds > 0.0);
+        let seconds =
+            self.expires_in.as_f64().or_else(parse_string).filter(|seconds| *seconds > 0.0);
         seconds.map_or(DEFAULT_LIFETIME_MS, |seconds| (seconds * 1e3) as i64)
     }
 }
@@ -118,12 +119,21 @@ impl<T: PartialEq, E> TokenState<T, E> {
                     fetched_at: now,
                     refresh_at: expiry - REFRESH_AHEAD_MS.min(lifetime_ms / 3),
                     expires_at: expiry - EXPIRY_MARGIN_MS.min(lifetime_ms / 10),
-                    cooldown_until: if self.is_replacing_rejected { now + REJECTION_COOLDOWN_MS } else { now },
+                    cooldown_until: if self.is_replacing_rejected {
+                        now + REJECTION_COOLDOWN_MS
+                    } else {
+                        now
+                    },
                 };
-                *self = Self { token: Some(token), min_refresh_age_ms: self.min_refresh_age_ms, ..Self::default() };
+                *self = Self {
+                    token: Some(token),
+                    min_refresh_age_ms: self.min_refresh_age_ms,
+                    ..Self::default()
+                };
             }
             Err(error) => {
-                self.backoff_ms = (self.backoff_ms * 2).clamp(RETRY_BACKOFF_RANGE_MS.0, RETRY_BACKOFF_RANGE_MS.1);
+                self.backoff_ms =
+                    (self.backoff_ms * 2).clamp(RETRY_BACKOFF_RANGE_MS.0, RETRY_BACKOFF_RANGE_MS.1);
                 (self.error, self.retry_at) = (Some(error), now + self.backoff_ms);
             }
         }
@@ -148,8 +158,9 @@ impl<T: PartialEq, E> TokenState<T, E> {
     /// The token is still refreshed once it is old enough, because the target may have lost its
     /// keys in the meantime.
     pub fn handle_repeated_rejection(&mut self, sent_token: &T, now: i64) {
-        let is_old =
-            |token: &Token<T>| token.value == *sent_token && now - token.fetched_at >= self.min_refresh_age_ms;
+        let is_old = |token: &Token<T>| {
+            token.value == *sent_token && now - token.fetched_at >= self.min_refresh_age_ms
+        };
         if self.token.as_ref().is_some_and(is_old)
             && !self.is_replacing_rejected
             && self.handle_rejection(sent_token, now)

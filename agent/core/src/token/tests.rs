@@ -44,7 +44,10 @@ fn rejected_replacement_token_is_not_refreshed_again() {
 fn expires_in_accepts_numbers_and_strings() {
     for (field, expected_ms) in [("300", 300_000), ("\"3599\"", 3_599_000), ("null", 600_000)] {
         let json = format!(r#"{{"access_token": "a", "expires_in": {field}}}"#);
-        assert_eq!(serde_json::from_str::<TokenResponse>(&json).expect("a token").lifetime_ms(), expected_ms);
+        assert_eq!(
+            serde_json::from_str::<TokenResponse>(&json).expect("a token").lifetime_ms(),
+            expected_ms
+        );
     }
 }
 

@@ -62,11 +62,13 @@ impl TokenServer {
         spec: &MonitorSpec,
         client: &Oauth2,
     ) -> Result<([u8; 32], Self), Failure> {
-        let [in_header, in_body] = [false, true].map(|in_body| token_request_spec(spec, client, in_body));
+        let [in_header, in_body] =
+            [false, true].map(|in_body| token_request_spec(spec, client, in_body));
         let key = Sha256::digest(serde_json::to_vec(&in_body).unwrap_or_default()).into();
         let prepare = |mut request_spec: MonitorSpec| {
             let probe = HttpProbe::prepare(context, &request_spec)?;
-            let fallback = request_spec.tls.ca.take().map(|_| HttpProbe::prepare(context, &request_spec));
+            let fallback =
+                request_spec.tls.ca.take().map(|_| HttpProbe::prepare(context, &request_spec));
             Ok::<_, Failure>(TokenRequest { probe, with_public_roots: fallback.transpose()? })
         };
         let requests = [prepare(in_header)?, prepare(in_body)?];
@@ -94,11 +96,16 @@ impl TokenServer {
                     response = retry;
                 }
             }
-            parse_token_response(response.0, &response.1).map_err(|reason| token_server_failure(&self.display_name, reason))
+            parse_token_response(response.0, &response.1)
+                .map_err(|reason| token_server_failure(&self.display_name, reason))
         })
     }
 
-    async fn send_request(&self, context: &ProbeContext, token_request: &TokenRequest) -> Result<(u16, Vec<u8>), Failure> {
+    async fn send_request(
+        &self,
+        context: &ProbeContext,
+        token_request: &TokenRequest,
+    ) -> Result<(u16, Vec<u8>), Failure> {
         let mut response = send(context, &token_request.probe).await;
         let is_untrusted_issuer = |failure: &Failure| {
             matches!(failure.reason, Reason::TlsUnknownIssuer | Reason::TlsIncompleteChain)
@@ -109,7 +116,9 @@ impl TokenServer {
             response = send(context, probe).await.or(response);
         }
         response.map_err(|failure| match failure.outcome {
-            Outcome::Fail | Outcome::Degraded => token_server_failure(&self.display_name, failure.into_message()),
+            Outcome::Fail | Outcome::Degraded => {
+                token_server_failure(&self.display_name, failure.into_message())
+            }
             _ => failure.with_prefix(&format!("the token server {}: ", self.display_name)),
         })
     }
@@ -127,12 +136,14 @@ async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>
 
 /// Parses a token response. Errors never quote the body, which may echo the client secret.
 fn parse_token_response(status: u16, body: &[u8]) -> Result<(HeaderValue, i64), String> {
-    let error_suffix = || parse_error_code(body).map(|code| format!(" ({code})")).unwrap_or_default();
+    let error_suffix =
+        || parse_error_code(body).map(|code| format!(" ({code})")).unwrap_or_default();
     if status / 100 != 2 {
         return Err(format!("it answers {status}{}", error_suffix()));
     }
-    let response =
-        serde_json::from_slice::<TokenResponse>(body).ok().filter(|token| !token.access_token.is_empty());
+    let response = serde_json::from_slice::<TokenResponse>(body)
+        .ok()
+        .filter(|token| !token.access_token.is_empty());
     let response = response.ok_or_else(|| {
         format!("its answer is not JSON with an `access_token`{}", error_suffix())
     })?;
@@ -150,7 +161,8 @@ fn token_request_spec(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> Mon
     let mut request_spec = derive_request_spec(spec, &client.token_url);
     // Offer the client certificate for certificate-bound tokens (RFC 8705). It is only sent if the
     // server requests it.
-    (request_spec.tls.certificate, request_spec.tls.key) = (spec.tls.certificate.clone(), spec.tls.key.clone());
+    (request_spec.tls.certificate, request_spec.tls.key) =
+        (spec.tls.certificate.clone(), spec.tls.key.clone());
 
     let scope = client.scopes.join(" ");
     let mut pairs = vec![("grant_type", "client_credentials")];
@@ -164,8 +176,10 @@ fn token_request_spec(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> Mon
     // Credentials must be form-encoded before use in Basic authentication (RFC 6749, section
     // 2.3.1).
     let form_encode = |text: &str| byte_serialize(text.as_bytes()).collect();
-    let login =
-        Basic { username: form_encode(&client.client_id), password: form_encode(&client.client_secret) };
+    let login = Basic {
+        username: form_encode(&client.client_id),
+        password: form_encode(&client.client_secret),
+    };
     let headers =
         [("accept", "application/json"), ("content-type", "application/x-www-form-urlencoded")];
 
@@ -189,7 +203,8 @@ mod tests {
         spec.tls.pins = vec!["00".repeat(32)];
         let client =
             r#"{"token_url":"https://login.example/","client_id":"a","client_secret":"b"}"#;
-        let tls = token_request_spec(&spec, &serde_json::from_str(client).expect("a client"), false).tls;
+        let tls =
+            token_request_spec(&spec, &serde_json::from_str(client).expect("a client"), false).tls;
         assert_eq!(
             (tls.certificate, tls.key, tls.pins),
             (spec.tls.certificate, spec.tls.key, vec![])

@@ -80,12 +80,18 @@ impl AuthSession<'_> {
         };
         let signed = sigv4::sign(keys, &request(), context.0.time.unix_ms()).into_iter();
         signed
-            .filter_map(|(name, value)| Some((HeaderName::from_static(name), sensitive_header(value)?)))
+            .filter_map(|(name, value)| {
+                Some((HeaderName::from_static(name), sensitive_header(value)?))
+            })
             .collect()
     }
 
     /// Computes the response to a digest authentication challenge.
-    pub(super) fn digest_response(&self, challenges: &str, request: &Request<'_>) -> Option<HeaderValue> {
+    pub(super) fn digest_response(
+        &self,
+        challenges: &str,
+        request: &Request<'_>,
+    ) -> Option<HeaderValue> {
         let Credentials::Computed(Auth::Digest(login)) = self.credentials else { return None };
         digest::respond(login, challenges, request)
     }
@@ -102,7 +108,9 @@ impl AuthSession<'_> {
         else {
             return Ok(false);
         };
-        let Some(new_token) = client.replace(context, sent_token, deadline).await? else { return Ok(false) };
+        let Some(new_token) = client.replace(context, sent_token, deadline).await? else {
+            return Ok(false);
+        };
         self.rejected_token = self.token.replace(new_token);
         Ok(true)
     }
@@ -116,7 +124,8 @@ impl AuthSession<'_> {
 
     /// Returns the tokens used by this check, so that they can be redacted.
     pub(super) fn into_tokens(self) -> impl Iterator<Item = String> + use<> {
-        let strip_scheme = |value: HeaderValue| Some(value.to_str().ok()?.split_once(' ')?.1.to_owned());
+        let strip_scheme =
+            |value: HeaderValue| Some(value.to_str().ok()?.split_once(' ')?.1.to_owned());
         self.token.into_iter().chain(self.rejected_token).filter_map(strip_scheme)
     }
 }

@@ -46,7 +46,8 @@ impl TokenClient {
         if !clients.contains_key(&key) {
             // Keep unused clients that still have a valid token, because editing a monitor
             // recreates its handle.
-            let has_token = |client: &Client| client.state.borrow().token(clock::boot_ms()).is_some();
+            let has_token =
+                |client: &Client| client.state.borrow().token(clock::boot_ms()).is_some();
             clients.retain(|_, client| Arc::strong_count(client) > 1 || has_token(client));
         }
         let new_client = || Arc::new(Client { server, state: watch::Sender::default() });
@@ -77,11 +78,13 @@ impl TokenClient {
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<HeaderValue>, Failure> {
         let is_first_rejection = !self.is_rejected.swap(true, Relaxed);
-        self.update_state(|state| if is_first_rejection {
-_ = state.handle_rejection(sent_token, clock::boot_ms());
-} else {
-state.handle_repeated_rejection(sent_token, clock::boot_ms())
-});
+        self.update_state(|state| {
+            if is_first_rejection {
+                _ = state.handle_rejection(sent_token, clock::boot_ms());
+            } else {
+                state.handle_repeated_rejection(sent_token, clock::boot_ms())
+            }
+        });
         if let Some(other) = self.cached_token(context).filter(|token| token != sent_token) {
             return Ok(Some(other));
         }
@@ -136,10 +139,14 @@ state.handle_repeated_rejection(sent_token, clock::boot_ms())
     /// Waits for the fetch in progress, and returns the resulting token.
     async fn wait_for_token(&self, deadline: &mut Deadline<'_>) -> Result<HeaderValue, Failure> {
         let mut changes = self.client.state.subscribe();
-        deadline.run_untimed(async { drop(changes.wait_for(|state| !state.is_fetching()).await) }).await;
+        deadline
+            .run_untimed(async { drop(changes.wait_for(|state| !state.is_fetching()).await) })
+            .await;
         let state = self.client.state.borrow();
         state.token(clock::boot_ms()).cloned().ok_or_else(|| {
-            let timed_out = || token_server_failure(&self.client.server.display_name, "it does not answer in time");
+            let timed_out = || {
+                token_server_failure(&self.client.server.display_name, "it does not answer in time")
+            };
             state.error().cloned().unwrap_or_else(timed_out)
         })
     }

@@ -5,7 +5,7 @@
 
 use super::failure::Failure;
 use super::tcp::Session;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// The probe for `kind: tls` monitors.

@@ -1,6 +1,6 @@
 //! The IMAP client (RFC 9051), for `kind: imap`.
 
-use super::{Client, Dialogue, has_greeted, find_line, login_rejected, unexpected_response};
+use super::{Client, Dialogue, find_line, has_greeted, login_rejected, unexpected_response};
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -44,7 +44,9 @@ impl Dialogue for Imap {
 
         let Some(credentials) = &self.0 else {
             conn.send(b"b NOOP\r\n", deadline).await?;
-            return read_tagged_response("b ", conn, deadline).await?.map_err(|text| unexpected_response(conn, &text));
+            return read_tagged_response("b ", conn, deadline)
+                .await?
+                .map_err(|text| unexpected_response(conn, &text));
         };
 
         conn.send(b"b AUTHENTICATE PLAIN\r\n", deadline).await?;
@@ -52,9 +54,13 @@ impl Dialogue for Imap {
             Some(text) => Some(Err(text.to_owned())),
             None => line.starts_with('+').then_some(Ok(())),
         };
-        find_line(conn, deadline, parse_continuation).await?.map_err(|text| login_rejected(conn, &imap::LOGIN, &text))?;
+        find_line(conn, deadline, parse_continuation)
+            .await?
+            .map_err(|text| login_rejected(conn, &imap::LOGIN, &text))?;
         conn.send(format!("{credentials}\r\n").as_bytes(), deadline).await?;
-        read_tagged_response("b ", conn, deadline).await?.map_err(|text| login_rejected(conn, &imap::LOGIN, &text))
+        read_tagged_response("b ", conn, deadline)
+            .await?
+            .map_err(|text| login_rejected(conn, &imap::LOGIN, &text))
     }
 }
 

@@ -6,11 +6,11 @@
 //! To add a protocol, implement [`Client`] and [`Dialogue`] in a new module, and register it in
 //! [`super::factory_for`].
 
-mod response;
 mod imap;
 mod mysql;
 mod postgres;
 mod redis;
+mod response;
 mod server;
 mod smtp;
 mod ssh;
@@ -27,10 +27,10 @@ pub use websocket::WebsocketProbe;
 use super::conversation::Conversation;
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext};
-use response::{has_greeted, find_line, login_rejected, unexpected_response, unsupported};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::Observation;
+use response::{find_line, has_greeted, login_rejected, unexpected_response, unsupported};
 use server::Server;
 use std::fmt::Debug;
 

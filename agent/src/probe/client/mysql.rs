@@ -4,7 +4,9 @@ use super::{Client, Dialogue, login_rejected, unexpected_response, unsupported};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
-use crate::probe::mysql::{ERROR, Greeting, HEADER_BYTES, Login, OK, Packet, QUIT, LoginStep, encode_packet};
+use crate::probe::mysql::{
+    ERROR, Greeting, HEADER_BYTES, Login, LoginStep, OK, Packet, QUIT, encode_packet,
+};
 use crate::probe::{ProbeContext, limits, starttls};
 use hyperverge_protocol::monitor::{LoginOptions, MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::Observation;
@@ -13,7 +15,8 @@ use hyperverge_protocol::probes::mysql;
 
 const PING: u8 = 0x0e;
 /// Error codes for a bad username, password or database, or for a login that requires TLS.
-const LOGIN_ERROR_CODES: [u16; 11] = [1044, 1045, 1049, 1130, 1524, 1698, 1820, 1862, 3118, 3159, 4151];
+const LOGIN_ERROR_CODES: [u16; 11] =
+    [1044, 1045, 1049, 1130, 1524, 1698, 1820, 1862, 3118, 3159, 4151];
 
 /// A MySQL client, holding the monitor's login options.
 #[derive(Debug)]
@@ -45,7 +48,8 @@ impl Dialogue for Mysql {
         observation.details_mut().facts.add(&mysql::VERSION, version);
 
         let Some(user) = &self.0.username else {
-            starttls::close_mysql_after_greeting(conn, self.0.security != Security::None, deadline).await;
+            starttls::close_mysql_after_greeting(conn, self.0.security != Security::None, deadline)
+                .await;
             return Ok(());
         };
 
@@ -106,8 +110,8 @@ fn server_error(conn: &Conversation<'_>, error: &[u8]) -> Failure {
     // Skip the optional SQLSTATE prefix, such as `#28000`.
     let text = if text.starts_with('#') { text.get(6..).unwrap_or_default() } else { &text };
     if LOGIN_ERROR_CODES.contains(&u16::from_le_bytes([*low, *high])) {
-login_rejected(conn, &mysql::LOGIN, text)
-} else {
-unexpected_response(conn, text)
-}
+        login_rejected(conn, &mysql::LOGIN, text)
+    } else {
+        unexpected_response(conn, text)
+    }
 }

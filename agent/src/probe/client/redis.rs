@@ -10,7 +10,8 @@ use hyperverge_protocol::outcome::Observation;
 use hyperverge_protocol::probes::redis;
 
 /// Prefixes of authentication and permission errors.
-const AUTH_ERROR_PREFIXES: [&str; 4] = ["-NOAUTH", "-WRONGPASS", "-NOPERM", "-ERR invalid password"];
+const AUTH_ERROR_PREFIXES: [&str; 4] =
+    ["-NOAUTH", "-WRONGPASS", "-NOPERM", "-ERR invalid password"];
 
 /// Errors returned for `AUTH` by a server that has no password. Redis's own client ignores these
 /// too.
@@ -25,7 +26,9 @@ impl Client for Redis {
 
     fn new(_: &ProbeContext, spec: &MonitorSpec) -> Self {
         Self(match (spec.login.username.as_deref(), spec.login.password.as_deref()) {
-            (Some(user), password) => Some(encode_command(&["AUTH", user, password.unwrap_or_default()])),
+            (Some(user), password) => {
+                Some(encode_command(&["AUTH", user, password.unwrap_or_default()]))
+            }
             (None, password) => password.map(|password| encode_command(&["AUTH", password])),
         })
     }
@@ -48,7 +51,8 @@ impl Dialogue for Redis {
                 // working.
                 true if self.0.is_none() => {}
                 true => return Err(login_rejected(conn, &redis::LOGIN, &reply[1..])),
-                _ if reply.starts_with('+') || NO_PASSWORD_ERRORS.iter().any(|error| reply.contains(error)) => {}
+                _ if reply.starts_with('+')
+                    || NO_PASSWORD_ERRORS.iter().any(|error| reply.contains(error)) => {}
                 _ => return Err(unexpected_response(conn, reply.trim_start_matches('-'))),
             }
         }

@@ -26,7 +26,8 @@ pub(super) async fn find_line<T>(
     loop {
         let lines = conn.response().split_inclusive(|byte| *byte == b'\n');
         let complete_lines = lines.filter(|line| line.ends_with(b"\n"));
-        let found = complete_lines.map(String::from_utf8_lossy).find_map(|line| find(line.trim_end()));
+        let found =
+            complete_lines.map(String::from_utf8_lossy).find_map(|line| find(line.trim_end()));
         if let Some(found) = found {
             return Ok(found);
         }
@@ -41,7 +42,9 @@ pub(super) async fn find_line<T>(
 /// from its response.
 pub(super) fn unexpected_response(conn: &Conversation<'_>, text: &str) -> Failure {
     let message = match quote_excerpt(text) {
-        quoted if quoted.is_empty() => format!("{} does not answer as its kind does", conn.display_name()),
+        quoted if quoted.is_empty() => {
+            format!("{} does not answer as its kind does", conn.display_name())
+        }
         quoted => format!("{} answered: {quoted}", conn.display_name()),
     };
     Failure::target(Reason::Response, message)
@@ -63,7 +66,11 @@ pub(super) fn login_rejected(
 
 /// Builds the failure for a server that requires a feature that checks don't support.
 pub(super) fn unsupported(conn: &Conversation<'_>, feature: &str) -> Failure {
-    let message = format!("{} needs {}, which checks do not support", conn.display_name(), quote_excerpt(feature));
+    let message = format!(
+        "{} needs {}, which checks do not support",
+        conn.display_name(),
+        quote_excerpt(feature)
+    );
     Failure::unsupported(Reason::UnsupportedSpec, message)
 }
 

@@ -10,7 +10,7 @@ use crate::probe::http::Tunnel;
 use crate::probe::route::Route;
 use crate::probe::tcp::{TlsParams, tls_params};
 use crate::probe::{ProbeContext, starttls};
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -79,7 +79,11 @@ impl Server {
         // Don't keep a sample on failure, because responses may contain details of the user's
         // account.
         result?;
-        Ok(self.evaluator.evaluate(observation, &ResponseData::default(), context.0.time.unix_ms())?)
+        Ok(self.evaluator.evaluate(
+            observation,
+            &ResponseData::default(),
+            context.0.time.unix_ms(),
+        )?)
     }
 
     async fn run_exchange<D: Dialogue>(

@@ -1,6 +1,8 @@
 //! The SMTP client (RFC 5321, RFC 4954), for `kind: smtp`.
 
-use super::{Client, Dialogue, has_greeted, find_line, login_rejected, unexpected_response, unsupported};
+use super::{
+    Client, Dialogue, find_line, has_greeted, login_rejected, unexpected_response, unsupported,
+};
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -45,7 +47,8 @@ impl Dialogue for Smtp {
 
         let Some((user, password)) = &self.0 else { return Ok(()) };
         let ehlo_response = String::from_utf8_lossy(conn.response()).to_uppercase();
-        let auth_lines = ehlo_response.lines().filter_map(|line| line.get(4..)?.strip_prefix("AUTH "));
+        let auth_lines =
+            ehlo_response.lines().filter_map(|line| line.get(4..)?.strip_prefix("AUTH "));
         let offered: Vec<&str> = auth_lines.flat_map(str::split_whitespace).collect();
         let offers = |mechanism: &str| offered.contains(&mechanism);
         let commands: Vec<String> = if offers("PLAIN") {
@@ -54,10 +57,10 @@ impl Dialogue for Smtp {
             vec!["AUTH LOGIN".to_owned(), STANDARD.encode(user), STANDARD.encode(password)]
         } else {
             return Err(if offered.is_empty() {
-login_rejected(conn, &smtp::LOGIN, "it offers no login")
-} else {
-unsupported(conn, &format!("a login with {}", offered.join(" or ")))
-});
+                login_rejected(conn, &smtp::LOGIN, "it offers no login")
+            } else {
+                unsupported(conn, &format!("a login with {}", offered.join(" or ")))
+            });
         };
 
         let mut reply = (0, String::new());

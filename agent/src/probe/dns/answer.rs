@@ -3,7 +3,7 @@
 //! `message.rs` decodes the message. This module selects the records that answer the query and
 //! formats their data as text. To support a new record type, add a match arm to [`convert_rdata`].
 
-use super::message::{ResponseError, MatchedResponse, Sections};
+use super::message::{MatchedResponse, ResponseError, Sections};
 use super::query::Question;
 use crate::probe::limits;
 use hickory_resolver::proto::rr::rdata::SVCB;
@@ -32,8 +32,14 @@ pub(super) struct Reply {
 
 impl Reply {
     /// Parses `bytes` as the response to `request`, the encoded form of `question`.
-    pub(super) fn parse(bytes: &[u8], request: &[u8], question: &Question) -> Result<Self, ResponseError> {
-        MatchedResponse::parse(bytes, request, question)?.parse_sections().map(|message| Self::from_sections(&message, question))
+    pub(super) fn parse(
+        bytes: &[u8],
+        request: &[u8],
+        question: &Question,
+    ) -> Result<Self, ResponseError> {
+        MatchedResponse::parse(bytes, request, question)?
+            .parse_sections()
+            .map(|message| Self::from_sections(&message, question))
     }
 
     /// Parses a UDP response. Returns `None` if it is truncated, in which case the query must be
@@ -65,8 +71,9 @@ impl Reply {
         let authority = message.authorities.iter().filter(|record| {
             matches!(record.data, RData::NS(_) | RData::SOA(_)) && record.dns_class == DNSClass::IN
         });
-        let mut authority: Vec<String> =
-            authority.filter_map(|record| Some(self::convert_rdata(&record.data)?.to_string())).collect();
+        let mut authority: Vec<String> = authority
+            .filter_map(|record| Some(self::convert_rdata(&record.data)?.to_string()))
+            .collect();
         authority.sort_unstable();
         authority.dedup();
 
@@ -115,8 +122,10 @@ fn addresses(message: &Sections) -> Vec<IpAddr> {
 /// Formats record data as sorted, deduplicated strings. Also returns the number of records that
 /// can't be formatted.
 fn format_records(records: &[&Record]) -> (Vec<String>, usize) {
-    let mut texts: Vec<String> =
-        records.iter().filter_map(|record| Some(convert_rdata(&record.data)?.to_string())).collect();
+    let mut texts: Vec<String> = records
+        .iter()
+        .filter_map(|record| Some(convert_rdata(&record.data)?.to_string()))
+        .collect();
     let opaque_count = records.len() - texts.len();
     texts.sort_unstable();
     texts.dedup();
@@ -198,7 +207,8 @@ fn format_sample(message: &Sections) -> Vec<u8> {
 
     let mut text = String::new();
     for (section, record) in records {
-        if let (Some(owner), Some(data)) = (convert_name(&record.name), convert_rdata(&record.data)) {
+        if let (Some(owner), Some(data)) = (convert_name(&record.name), convert_rdata(&record.data))
+        {
             let ttl = effective_ttl(record);
             let kind = record.record_type();
             text += &format!("{section}: {owner} {ttl} IN {kind} {data}\n");
@@ -239,14 +249,21 @@ mod tests {
     }
 
     /// Encodes a response to `request` containing `records`, after applying `modify`.
-    fn encode_response(request: &[u8], records: Vec<Record>, modify: impl FnOnce(&mut Message)) -> Vec<u8> {
+    fn encode_response(
+        request: &[u8],
+        records: Vec<Record>,
+        modify: impl FnOnce(&mut Message),
+    ) -> Vec<u8> {
         let mut message = Message::from_vec(request).expect("a question").into_response();
         message.add_answers(records);
         modify(&mut message);
         message.to_vec().expect("an answer")
     }
 
-    fn round_trip(records: Vec<Record>, modify: impl FnOnce(&mut Message)) -> Result<Reply, ResponseError> {
+    fn round_trip(
+        records: Vec<Record>,
+        modify: impl FnOnce(&mut Message),
+    ) -> Result<Reply, ResponseError> {
         let question = question(monitor::RecordType::A);
         let request = question.with_random_id();
         Reply::parse(&encode_response(&request, records, modify), &request, &question)
@@ -257,19 +274,33 @@ mod tests {
         let answers = |records| round_trip(records, |_| {}).expect("a reply").facts.answers;
         let www = "www.example.test.";
         assert_eq!(answers(vec![a_record(www, 2), a_record(www, 1)]), ["192.0.2.1", "192.0.2.2"]);
-        let chain = vec![a_record("c.test.", 9), cname_record("b.test.", "c.test."), cname_record(www, "B.test.")];
+        let chain = vec![
+            a_record("c.test.", 9),
+            cname_record("b.test.", "c.test."),
+            cname_record(www, "B.test."),
+        ];
         assert_eq!(answers(chain), ["192.0.2.9"]);
         assert_eq!(answers(vec![a_record("other.test.", 1)]), Vec::<String>::new());
-        assert_eq!(answers(vec![cname_record(www, "b.test."), cname_record("b.test.", www)]), Vec::<String>::new());
+        assert_eq!(
+            answers(vec![cname_record(www, "b.test."), cname_record("b.test.", www)]),
+            Vec::<String>::new()
+        );
         assert_eq!(answers(vec![cname_record(www, www)]), Vec::<String>::new());
 
         let answers_for_chain = |steps: usize| {
             let step = |n: usize| if n == 0 { www.to_owned() } else { format!("a{n}.test.") };
-            let mut records: Vec<_> = (0..steps).map(|n| cname_record(&step(n), &step(n + 1))).collect();
+            let mut records: Vec<_> =
+                (0..steps).map(|n| cname_record(&step(n), &step(n + 1))).collect();
             records.push(a_record(&step(steps), 1));
             answers(records).len()
         };
-        assert_eq!((answers_for_chain(limits::MAX_DNS_ALIASES), answers_for_chain(limits::MAX_DNS_ALIASES + 1)), (1, 0));
+        assert_eq!(
+            (
+                answers_for_chain(limits::MAX_DNS_ALIASES),
+                answers_for_chain(limits::MAX_DNS_ALIASES + 1)
+            ),
+            (1, 0)
+        );
     }
 
     #[test]
@@ -320,8 +351,9 @@ mod tests {
 
     #[test]
     fn mismatched_response_is_unrelated_or_malformed() {
-        let is_unrelated =
-            |modify: fn(&mut Message)| matches!(round_trip(Vec::new(), modify), Err(ResponseError::Unrelated(_)));
+        let is_unrelated = |modify: fn(&mut Message)| {
+            matches!(round_trip(Vec::new(), modify), Err(ResponseError::Unrelated(_)))
+        };
         assert!(is_unrelated(|message| message.metadata.id ^= 1));
         assert!(is_unrelated(|message| {
             message.queries[0].set_query_type(RecordType::AAAA);
@@ -343,7 +375,9 @@ mod tests {
             message.metadata.response_code = ResponseCode::FormErr;
         });
         assert_eq!(format_error.expect("a reply").facts.rcode, "FORMERR");
-        let bad_version = round_trip(Vec::new(), |message| message.metadata.response_code = ResponseCode::BADVERS);
+        let bad_version = round_trip(Vec::new(), |message| {
+            message.metadata.response_code = ResponseCode::BADVERS
+        });
         assert_eq!(bad_version.expect("a reply").facts.rcode, "BADVERS");
     }
 
@@ -418,14 +452,18 @@ mod tests {
         let request = question.with_random_id();
         let records = || vec![a_record("www.example.test.", 1), a_record("www.example.test.", 2)];
         let complete = encode_response(&request, records(), |_| {});
-        let truncated = encode_response(&request, records(), |message| message.metadata.truncation = true);
+        let truncated =
+            encode_response(&request, records(), |message| message.metadata.truncation = true);
         let read = |bytes: &[u8]| Reply::parse_datagram(bytes, &request, &question);
         assert!(matches!(read(&complete), Ok(Some(_))));
         for length in 12 + question_len(&request)..=truncated.len() {
             assert!(matches!(read(&truncated[..length]), Ok(None)), "{length}");
         }
         let without_question = read(&truncated[..12 + question_len(&request) - 1]);
-        assert!(matches!(without_question, Err(ResponseError::Malformed(_))), "{without_question:?}");
+        assert!(
+            matches!(without_question, Err(ResponseError::Malformed(_))),
+            "{without_question:?}"
+        );
         let other = encode_response(&request, records(), |message| {
             message.metadata.truncation = true;
             message.queries[0].set_query_type(RecordType::AAAA);

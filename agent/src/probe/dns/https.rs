@@ -6,7 +6,7 @@ use super::stream::query_timeout;
 use crate::probe::ProbeContext;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
-use crate::probe::http::post::{PostRequest, PostEndpoint};
+use crate::probe::http::post::{PostEndpoint, PostRequest};
 use crate::probe::limits;
 use crate::probe::wire::TimedTcpStream;
 use ::http::HeaderValue;
@@ -29,14 +29,15 @@ pub(super) async fn send_query(
     let limit = limits::MAX_DNS_MESSAGE_BYTES;
     let post = PostRequest { media_type: MEDIA_TYPE, body: request.clone(), limit };
     let response =
-        resource.post(context, stream, post, deadline, observation).await.map_err(
-            |failure| match failure.reason {
+        resource.post(context, stream, post, deadline, observation).await.map_err(|failure| {
+            match failure.reason {
                 Reason::TimeoutProcessing => query_timeout(display_name),
                 _ => failure,
-            },
-        )?;
+            }
+        })?;
 
-    let fail = |reason, detail: &str| Err(Failure::target(reason, format!("{display_name} {detail}")));
+    let fail =
+        |reason, detail: &str| Err(Failure::target(reason, format!("{display_name} {detail}")));
     if !response.status.is_success() {
         let code = response.status.as_u16();
         let observed = Observed::DohStatus { server: display_name.to_string(), status: code };
@@ -50,7 +51,8 @@ pub(super) async fn send_query(
     }
 
     observation.body_bytes = response.body.len() as u64;
-    Reply::parse(&response.body, &request, question).map_err(|error| error.into_failure(display_name))
+    Reply::parse(&response.body, &request, question)
+        .map_err(|error| error.into_failure(display_name))
 }
 
 /// Returns `true` if `media_type` is `application/dns-message`, ignoring any parameters.

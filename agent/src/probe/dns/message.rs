@@ -104,7 +104,8 @@ impl<'a> MatchedResponse<'a> {
     pub(super) fn parse_sections(mut self) -> Result<Sections, ResponseError> {
         let Header { mut metadata, counts } = self.header;
         let mut read_section = |count: u16| {
-            let result = Message::read_records(&mut self.decoder, count.into(), false, OpCode::Query);
+            let result =
+                Message::read_records(&mut self.decoder, count.into(), false, OpCode::Query);
             result.map(|(records, ..)| records).map_err(ResponseError::from_decode_error)
         };
         let answers = read_section(counts.answers)?;

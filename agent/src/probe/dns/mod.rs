@@ -11,27 +11,27 @@
 mod answer;
 mod https;
 mod message;
-mod system;
 mod query;
 mod quic;
 mod server;
 mod stream;
+mod system;
 mod udp;
 
 use super::connect::connect_allowed;
 use super::deadline::Deadline;
-use super::dial::{add_duration, dial, handshake_tls, elapsed_since};
+use super::dial::{add_duration, dial, elapsed_since, handshake_tls};
 use super::failure::Failure;
 use super::order::interleave_families;
 use super::quic::QuicTarget;
-use super::race::{AttemptError, AddressRace};
+use super::race::{AddressRace, AttemptError};
 use super::route::Route;
 use super::tls::{self, TlsClient};
 use super::wire::TimedTcpStream;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput, limits};
 use crate::clock;
 use answer::Reply;
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{DnsTransport, Family, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -68,8 +68,8 @@ pub struct DnsProbe {
 impl Probe for DnsProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
         let invalid_spec = |message: String| Failure::unsupported(Reason::UnsupportedSpec, message);
-        let question =
-            Question::new(&spec.target, &spec.dns).map_err(|error| invalid_spec(error.to_string()))?;
+        let question = Question::new(&spec.target, &spec.dns)
+            .map_err(|error| invalid_spec(error.to_string()))?;
         let server = Server::new(&spec.dns, &context.0.egress)?;
         if let Server::System = server {
             system::check_query_allowed(&question, &context.0.egress)?;
@@ -99,10 +99,14 @@ impl Probe for DnsProbe {
         let mut deadline = Deadline::new(end, self.timeout, timer);
         let mut observation = Observation::new(Outcome::Ok, None, "");
 
-        let response = Box::pin(self.query(&self.question, context, &mut deadline, &mut observation)).await;
+        let response =
+            Box::pin(self.query(&self.question, context, &mut deadline, &mut observation)).await;
         let response = match (response, &self.fallback_question) {
-            (Ok(rejection), Some(fallback)) if EDNS_UNSUPPORTED_RCODES.contains(&rejection.facts.rcode.as_str()) => {
-                match Box::pin(self.query(fallback, context, &mut deadline, &mut observation)).await {
+            (Ok(rejection), Some(fallback))
+                if EDNS_UNSUPPORTED_RCODES.contains(&rejection.facts.rcode.as_str()) =>
+            {
+                match Box::pin(self.query(fallback, context, &mut deadline, &mut observation)).await
+                {
                     // If the retry gets no response, report the original rejection. Local and
                     // policy errors pass through, so that the target isn't blamed for them.
                     Err(failure) if failure.outcome == Outcome::Fail => Ok(rejection),
@@ -130,7 +134,8 @@ impl DnsProbe {
         let Reply { facts, opaque_record_count, authority, sample, .. } = reply;
         observation.details_mut().dns = Some(facts);
         observation.sample = sample;
-        let response = ResponseData { authority: &authority, opaque_record_count, ..ResponseData::default() };
+        let response =
+            ResponseData { authority: &authority, opaque_record_count, ..ResponseData::default() };
         Ok(self.evaluator.evaluate(observation, &response, context.0.time.unix_ms())?)
     }
 
@@ -143,10 +148,13 @@ impl DnsProbe {
         observation: &mut Observation,
     ) -> Result<Reply, Failure> {
         match (&self.server, self.transport) {
-            (Server::System, _) => self.query_system(question, context, deadline, observation).await,
+            (Server::System, _) => {
+                self.query_system(question, context, deadline, observation).await
+            }
             (Server::Custom(server), DnsTransport::Udp) => {
                 let endpoint = (&server.destination, server.port);
-                let addresses = self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+                let addresses =
+                    self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
                 let order = interleave_families(&addresses);
                 let servers: Vec<SocketAddr> =
                     order.map(|address| (address, server.port).into()).collect();
@@ -155,12 +163,15 @@ impl DnsProbe {
             (Server::Custom(server), DnsTransport::Tcp) => {
                 let destination = &server.destination;
                 let port = server.port;
-                let wire = dial(context, &self.route, destination, port, deadline, observation).await?;
-                stream::send_query(question, wire, &server.display_name, deadline, observation).await
+                let wire =
+                    dial(context, &self.route, destination, port, deadline, observation).await?;
+                stream::send_query(question, wire, &server.display_name, deadline, observation)
+                    .await
             }
             (Server::Custom(server), DnsTransport::Tls) => {
                 let stream = self.connect_tls(context, server, deadline, observation).await?;
-                stream::send_query(question, stream, &server.display_name, deadline, observation).await
+                stream::send_query(question, stream, &server.display_name, deadline, observation)
+                    .await
             }
             (Server::Custom(server), DnsTransport::Https) => {
                 let resource = server.resource.as_ref().ok_or_else(missing_transport)?;
@@ -179,7 +190,8 @@ impl DnsProbe {
                 let connecting =
                     super::quic::connect(context, &self.route, target, tls, deadline, observation);
                 let connection = connecting.await?;
-                quic::send_query(question, &connection, &server.display_name, deadline, observation).await
+                quic::send_query(question, &connection, &server.display_name, deadline, observation)
+                    .await
             }
         }
     }
@@ -196,8 +208,14 @@ impl DnsProbe {
         let destination = &server.destination;
         let port = server.port;
         let wire = dial(context, &self.route, destination, port, deadline, observation).await?;
-        let secured =
-            handshake_tls(&tls.new_handshake(&server.server_name), &server.display_name, wire, deadline, observation).await?;
+        let secured = handshake_tls(
+            &tls.new_handshake(&server.server_name),
+            &server.display_name,
+            wire,
+            deadline,
+            observation,
+        )
+        .await?;
         Ok(secured.stream)
     }
 
@@ -260,11 +278,16 @@ impl DnsProbe {
 
         let start = clock::monotonic();
         let connected = connect_allowed(server, deadline).await;
-        let elapsed = connected.as_ref().map_or_else(|_| elapsed_since(start), |connected| connected.duration);
+        let elapsed = connected
+            .as_ref()
+            .map_or_else(|_| elapsed_since(start), |connected| connected.duration);
         add_duration(&mut observation.phases.connect, elapsed);
         let display_name = server.to_string();
         let result = match connected {
-            Ok(connected) => stream::send_query(question, connected.wire, &display_name, deadline, observation).await,
+            Ok(connected) => {
+                stream::send_query(question, connected.wire, &display_name, deadline, observation)
+                    .await
+            }
             Err(failure) => Err(failure),
         };
         match (result, self.transport) {

@@ -58,7 +58,11 @@ impl Question {
         Self::from_query(Query::query(Name::root(), RecordType::NS), true, Some(edns()))
     }
 
-    fn from_query(query: Query, recursion_desired: bool, edns: Option<Edns>) -> Result<Self, QuestionError> {
+    fn from_query(
+        query: Query,
+        recursion_desired: bool,
+        edns: Option<Edns>,
+    ) -> Result<Self, QuestionError> {
         let mut message = Message::new(0, MessageType::Query, OpCode::Query);
         message.metadata.recursion_desired = recursion_desired;
         message.add_query(query.clone());

@@ -2,7 +2,7 @@
 
 use super::answer::Reply;
 use super::query::Question;
-use super::stream::{LENGTH_PREFIX_BYTES, with_length_prefix, query_timeout, expected_frame_len};
+use super::stream::{LENGTH_PREFIX_BYTES, expected_frame_len, query_timeout, with_length_prefix};
 use crate::clock;
 use crate::probe::deadline::{Deadline, Phase};
 use crate::probe::dial::{add_duration, elapsed_since};
@@ -54,7 +54,9 @@ impl StreamError {
                 format!("{display_name} stopped answering {stage}"),
             ),
             Self::TimedOut => query_timeout(display_name),
-            Self::Closed => Failure::target(reason, format!("{display_name} ended the stream {stage}")),
+            Self::Closed => {
+                Failure::target(reason, format!("{display_name} ended the stream {stage}"))
+            }
         }
     }
 }
@@ -71,11 +73,13 @@ pub(super) async fn send_query(
     let mut response = Vec::with_capacity(limits::MAX_DNS_UDP_BYTES);
 
     let start = clock::monotonic();
-    let first_read = deadline.run_phase(Phase::Processing, start_exchange(connection, &request, &mut response)).await;
+    let first_read = deadline
+        .run_phase(Phase::Processing, start_exchange(connection, &request, &mut response))
+        .await;
     add_duration(&mut observation.phases.processing, elapsed_since(start));
-    let mut stream = first_read
-        .map_err(|_| query_timeout(display_name))?
-        .map_err(|error| error.to_failure(display_name, Reason::ResetProcessing, "without answering"))?;
+    let mut stream = first_read.map_err(|_| query_timeout(display_name))?.map_err(|error| {
+        error.to_failure(display_name, Reason::ResetProcessing, "without answering")
+    })?;
 
     let start = clock::monotonic();
     let rest = deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;

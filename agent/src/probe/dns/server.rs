@@ -23,12 +23,18 @@ pub struct NameServers {
 impl NameServers {
     /// Reads the name servers from `resolv.conf`. Their responses are recorded in `last_response`.
     pub fn from_system(last_response: NameServerHealth) -> Self {
-        Self { servers: WatchedFile::new(&[Path::new(RESOLV_CONF)], read_resolv_conf), last_response }
+        Self {
+            servers: WatchedFile::new(&[Path::new(RESOLV_CONF)], read_resolv_conf),
+            last_response,
+        }
     }
 
     /// Uses a fixed list of servers instead of `resolv.conf`.
     pub fn new(servers: Vec<SocketAddr>) -> Self {
-        Self { servers: WatchedFile::fixed(Ok(servers), read_resolv_conf), last_response: NameServerHealth::default() }
+        Self {
+            servers: WatchedFile::fixed(Ok(servers), read_resolv_conf),
+            last_response: NameServerHealth::default(),
+        }
     }
 
     /// Returns the servers in the given address family, or an agent fault if there are none.
@@ -47,7 +53,11 @@ impl NameServers {
         }
         let matching = servers.iter().copied().filter(|server| family.allows(server.ip()));
         let matching: Vec<SocketAddr> = matching.collect();
-        if matching.is_empty() { Err(agent_fault("name servers of this address family")) } else { Ok(matching) }
+        if matching.is_empty() {
+            Err(agent_fault("name servers of this address family"))
+        } else {
+            Ok(matching)
+        }
     }
 }
 
@@ -99,7 +109,10 @@ impl Server {
         } else {
             let endpoint = parse_endpoint(text).map_err(|error| invalid_server(&error))?;
             let port = endpoint.port;
-            (https_url(endpoint.url, port).ok_or_else(|| invalid_server(&"must name a host"))?, port)
+            (
+                https_url(endpoint.url, port).ok_or_else(|| invalid_server(&"must name a host"))?,
+                port,
+            )
         };
         let port = port.unwrap_or(options.transport.port());
 
@@ -107,13 +120,20 @@ impl Server {
             .check_url_host(&url)
             .map_err(|error| Failure::policy(Reason::PolicyAddress, &error))?;
         let host = url.host().ok_or_else(|| invalid_server(&"must name a host"))?;
-        let server_name = server_name(&host).ok_or_else(|| invalid_server(&"must be a host name"))?;
+        let server_name =
+            server_name(&host).ok_or_else(|| invalid_server(&"must be a host name"))?;
         let display_name = format!("{host}:{port}");
         let resource = match options.transport {
             DnsTransport::Https => Some(PostEndpoint::new(url, egress)?),
             _ => None,
         };
-        Ok(Self::Custom(Box::new(CustomServer { destination, port, server_name, display_name, resource })))
+        Ok(Self::Custom(Box::new(CustomServer {
+            destination,
+            port,
+            server_name,
+            display_name,
+            resource,
+        })))
     }
 }
 

@@ -43,11 +43,16 @@ pub(super) async fn send_query(
     let mut response = Vec::with_capacity(limits::MAX_DNS_UDP_BYTES);
     let first_read = deadline.run_phase(Phase::Processing, stream.read_buf(&mut response)).await;
     let first_byte_at = last_arrival(&stream, sent_at);
-    add_duration(&mut observation.phases.processing, first_byte_at.saturating_duration_since(sent_at));
+    add_duration(
+        &mut observation.phases.processing,
+        first_byte_at.saturating_duration_since(sent_at),
+    );
     let detail = "closed the connection without answering";
     match first_read {
         Err(_) => return Err(query_timeout(display_name)),
-        Ok(Err(error)) => return Err(io_failure(display_name, &error, Reason::ResetProcessing, detail)),
+        Ok(Err(error)) => {
+            return Err(io_failure(display_name, &error, Reason::ResetProcessing, detail));
+        }
         Ok(Ok(0)) => return Err(closed_failure(display_name, Reason::ResetProcessing, detail)),
         Ok(Ok(_)) => {}
     }
@@ -57,7 +62,10 @@ pub(super) async fn send_query(
         Ok(Ok(())) => self::last_arrival(&stream, first_byte_at),
         _ => clock::monotonic(),
     };
-    add_duration(&mut observation.phases.transfer, last_byte_at.saturating_duration_since(first_byte_at));
+    add_duration(
+        &mut observation.phases.transfer,
+        last_byte_at.saturating_duration_since(first_byte_at),
+    );
     rest?.map_err(|error| {
         let detail = "closed the connection in the middle of its answer";
         io_failure(display_name, &error, Reason::ResetTransfer, detail)

@@ -28,8 +28,12 @@ const AMBIGUOUS_RCODES: [&str; 2] = ["SERVFAIL", "REFUSED"];
 
 /// Checks that `question` may be sent to the system's name servers. A reverse lookup requires the
 /// egress policy to allow its address.
-pub(super) fn check_query_allowed(question: &Question, egress: &EgressPolicy) -> Result<(), Failure> {
-    let result = question.reverse_lookup_address().map_or(Ok(()), |address| egress.check_address(address));
+pub(super) fn check_query_allowed(
+    question: &Question,
+    egress: &EgressPolicy,
+) -> Result<(), Failure> {
+    let result =
+        question.reverse_lookup_address().map_or(Ok(()), |address| egress.check_address(address));
     // The address comes from the monitor, so it is safe to include in the message.
     result.map_err(|error| Failure::policy(Reason::PolicyAddress, &error))
 }
@@ -48,21 +52,24 @@ impl DnsProbe {
         let start_ms = clock::boot_ms();
         let health_check = any_server_responds(&servers, deadline.expires_at(), self.timeout);
         let lookup = self.query_any(question, &servers, deadline, observation);
-        let reply = match name_servers.last_response.run_with_health_check(lookup, health_check).await {
-            Ok(reply) => reply,
-            Err(failure)
-                if failure.reason == Reason::DnsTimeout && name_servers.last_response.is_stale(start_ms) =>
-            {
-                return Err(own_servers::unresponsive_failure());
-            }
-            Err(failure) => return Err(reclassify_connect_failure(failure)),
-        };
+        let reply =
+            match name_servers.last_response.run_with_health_check(lookup, health_check).await {
+                Ok(reply) => reply,
+                Err(failure)
+                    if failure.reason == Reason::DnsTimeout
+                        && name_servers.last_response.is_stale(start_ms) =>
+                {
+                    return Err(own_servers::unresponsive_failure());
+                }
+                Err(failure) => return Err(reclassify_connect_failure(failure)),
+            };
 
         let code = reply.facts.rcode.as_str();
         if HEALTHY_RCODES.contains(&code) {
             name_servers.last_response.record_response();
         }
-        if AMBIGUOUS_RCODES.contains(&code) && !self.is_server_healthy(context, start_ms, deadline, observation).await
+        if AMBIGUOUS_RCODES.contains(&code)
+            && !self.is_server_healthy(context, start_ms, deadline, observation).await
         {
             return Err(own_servers::unhealthy_failure());
         }
@@ -114,7 +121,9 @@ async fn any_server_responds(servers: &[SocketAddr], end: Instant, timeout: Span
             let mut scratch = Observation::new(Outcome::Ok, None, "");
             match udp::send_query(question, *server, &mut deadline, &mut scratch).await {
                 // A truncated response (`None`) also shows that the server is working.
-                Ok(reply) if reply.as_ref().is_none_or(|reply| reply.facts.rcode == NOERROR) => Ok(()),
+                Ok(reply) if reply.as_ref().is_none_or(|reply| reply.facts.rcode == NOERROR) => {
+                    Ok(())
+                }
                 _ => Err(()),
             }
         })

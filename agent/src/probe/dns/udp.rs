@@ -27,7 +27,11 @@ pub(super) async fn send_query(
     let mut socket = DatagramSocket::connect(server).await?;
     let request = question.with_random_id();
     let start = clock::monotonic();
-    socket.socket().send(&request).await.map_err(|error| classify_datagram_error(server, &error))?;
+    socket
+        .socket()
+        .send(&request)
+        .await
+        .map_err(|error| classify_datagram_error(server, &error))?;
 
     let mut ignored = IgnoredDatagrams::default();
     let receiving = receive(&mut socket, server, &request, question, &mut ignored);
@@ -38,7 +42,8 @@ pub(super) async fn send_query(
     };
     add_duration(&mut observation.phases.processing, end.saturating_duration_since(start));
 
-    let (reply, arrival) = received.unwrap_or_else(|_| Err(ignored.into_timeout_failure(server)))?;
+    let (reply, arrival) =
+        received.unwrap_or_else(|_| Err(ignored.into_timeout_failure(server)))?;
     observation.body_bytes = arrival.bytes as u64;
     Ok(reply)
 }
@@ -84,7 +89,9 @@ async fn receive(
         }
         match Reply::parse_datagram(&buffer[..arrival.bytes], sent, question) {
             Ok(reply) => return Ok((reply, arrival)),
-            Err(unrelated @ ResponseError::Unrelated(_)) if ignored.count < limits::MAX_STRAY_DATAGRAMS => {
+            Err(unrelated @ ResponseError::Unrelated(_))
+                if ignored.count < limits::MAX_STRAY_DATAGRAMS =>
+            {
                 ignored.count += 1;
                 ignored.last_error = Some(unrelated);
             }

@@ -35,7 +35,9 @@ pub(super) async fn get_registry_list(
     request_spec.http.identify = false;
     let mut list = Vec::new();
     let output = timed!(Span(timeout), |deadline, observation| {
-        get_body(context, check, &request_spec, &mut deadline, &mut observation).await.map(|body| list = body)
+        get_body(context, check, &request_spec, &mut deadline, &mut observation)
+            .await
+            .map(|body| list = body)
     });
     output.judged.map(|()| list).map_err(|failure| failure.message)
 }

@@ -8,8 +8,8 @@ pub(super) use registries::Registries;
 
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext};
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{Expect, HttpOptions, Kind, MonitorSpec, Warn};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -42,15 +42,19 @@ impl Probe for DomainProbe {
         request_spec.kind = Kind::Http;
         let accept = ("accept".to_owned(), "application/rdap+json".to_owned());
         request_spec.http = HttpOptions { headers: [accept].into(), ..HttpOptions::default() };
-        (request_spec.expect, request_spec.warn, request_spec.assert) = (Expect::default(), Warn::default(), Vec::new());
+        (request_spec.expect, request_spec.warn, request_spec.assert) =
+            (Expect::default(), Warn::default(), Vec::new());
         Ok(Self { name: name.to_owned(), request_spec, evaluator })
     }
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
         timed!(self.request_spec.timeout(), |deadline, observation| {
-            let result = self.fetch_registration(context, check, &mut deadline, &mut observation).await;
+            let result =
+                self.fetch_registration(context, check, &mut deadline, &mut observation).await;
             observation.sample = Vec::new();
-            result.and_then(|registration| self.evaluate_registration(context, &registration, &mut observation))
+            result.and_then(|registration| {
+                self.evaluate_registration(context, &registration, &mut observation)
+            })
         })
     }
 }
@@ -68,7 +72,8 @@ impl DomainProbe {
         if self.request_spec.domain.server.is_none() {
             registries.refresh(context, check, self.request_spec.timeout().0 / 3).await;
         }
-        let server = self.request_spec.domain.server.clone().or_else(|| registries.server_for(name));
+        let server =
+            self.request_spec.domain.server.clone().or_else(|| registries.server_for(name));
         let server = server.ok_or_else(|| {
             unsupported(format!("nobody is known to answer for {name}: set domain.server"))
         })?;
@@ -128,7 +133,8 @@ impl DomainProbe {
             }
         });
 
-        let expires_within = |limit: u32| expiry.as_ref().filter(|(days, _)| *days < i64::from(limit));
+        let expires_within =
+            |limit: u32| expiry.as_ref().filter(|(days, _)| *days < i64::from(limit));
         if let Some((_, message)) = expires_within(options.expect_days) {
             return Err(Failure::target(Reason::Of(&domain::EXPIRING), message.as_str()));
         }

@@ -35,7 +35,8 @@ impl Registration {
     /// Returns the status that removes the domain from the DNS, if any.
     pub(super) fn suspended_status(&self) -> Option<&str> {
         let is_suspended = |status: &&String| {
-            SUSPENDED_STATUSES.contains(&status.replace([' ', '_', '-'], "").to_ascii_lowercase().as_str())
+            SUSPENDED_STATUSES
+                .contains(&status.replace([' ', '_', '-'], "").to_ascii_lowercase().as_str())
         };
         self.status.iter().flatten().find(is_suspended).map(String::as_str)
     }
@@ -44,7 +45,8 @@ impl Registration {
     /// epoch.
     pub(super) fn expiry(&self) -> Option<(&str, i64)> {
         let mut events = self.events.iter().flatten();
-        let expiration = events.find(|event| event.event_action.eq_ignore_ascii_case("expiration"))?;
+        let expiration =
+            events.find(|event| event.event_action.eq_ignore_ascii_case("expiration"))?;
         let text = expiration.event_date.as_deref()?;
         Some((text, parse_rfc3339(text)?))
     }

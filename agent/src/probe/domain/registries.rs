@@ -115,7 +115,10 @@ mod tests {
     fn built_in_list_is_used_before_first_refresh() {
         let server_for = |name| Registries::new(None).server_for(name);
         assert_eq!(server_for("example.com").as_deref(), Some("https://rdap.verisign.com/com/v1/"));
-        assert_eq!(server_for("example.dev").as_deref(), Some("https://pubapi.registry.google/rdap/"));
+        assert_eq!(
+            server_for("example.dev").as_deref(),
+            Some("https://pubapi.registry.google/rdap/")
+        );
         assert_eq!(server_for("example.invalid"), None);
     }
 }

@@ -7,8 +7,8 @@ use super::deadline::{Deadline, timed};
 use super::dial::add_duration;
 use super::failure::Failure;
 use super::http::Session;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput, limits};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -62,19 +62,25 @@ impl FlowProbe {
                 deadline.ensure_remaining(limits::CLEANUP_TIMEOUT);
             }
 
-            let (mut step_observation, step_result) = step.run(context, check, session, deadline).await;
+            let (mut step_observation, step_result) =
+                step.run(context, check, session, deadline).await;
             let add_step_prefix = |failure: Failure| {
-                failure.with_context(Context::Step { number: index + 1, name: step.spec.name.clone() })
+                failure
+                    .with_context(Context::Step { number: index + 1, name: step.spec.name.clone() })
             };
             let step_result = match step_result {
                 Err(degraded) if degraded.outcome == Outcome::Degraded => {
-                    warning.get_or_insert((add_step_prefix(degraded), std::mem::take(&mut step_observation.sample)));
+                    warning.get_or_insert((
+                        add_step_prefix(degraded),
+                        std::mem::take(&mut step_observation.sample),
+                    ));
                     Ok(())
                 }
                 other => other,
             };
 
-            let duration_ms = u64::try_from(step_observation.phases.total().as_millis()).unwrap_or(u64::MAX);
+            let duration_ms =
+                u64::try_from(step_observation.phases.total().as_millis()).unwrap_or(u64::MAX);
             steps.push(StepResult {
                 name: step.spec.name.clone(),
                 duration_ms,
@@ -106,7 +112,8 @@ impl FlowProbe {
         facts.add(&flow::TIMES, FactValue::Text(times.join(", ")));
 
         let response = ResponseData { values: Some(&session.values), ..ResponseData::default() };
-        let evaluation = self.evaluator.evaluate_and_extract(observation, &response, context.0.time.unix_ms());
+        let evaluation =
+            self.evaluator.evaluate_and_extract(observation, &response, context.0.time.unix_ms());
         observation.details_mut().measurements = evaluation.measurements;
         let result = flow_result.and(evaluation.result.map_err(Failure::from));
         match warning {

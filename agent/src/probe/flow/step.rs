@@ -34,22 +34,30 @@ impl Step {
         let dummy_value = |_: &str| "x".to_owned();
         let mut request_spec = derive_request_spec(flow, &expand_template(&url, dummy_value));
         request_spec.http.body_limit = flow.http.body_limit;
-        let has_auth_header = step.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
+        let has_auth_header =
+            step.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
         let method = step.method;
         let headers = step.headers.clone();
         let body = step.body.clone();
-        let options =
-            HttpOptions { method, headers, body, auth: step.auth.clone(), ..request_spec.http.clone() };
+        let options = HttpOptions {
+            method,
+            headers,
+            body,
+            auth: step.auth.clone(),
+            ..request_spec.http.clone()
+        };
         let mut template = RawRequest { url, options };
         template.infer_json_content_type();
 
         // Don't expand placeholders in the flow's own credentials, because a password may contain
         // `{{`.
-        let inherited = request_spec.http.auth.take().filter(|_| step.auth.is_none() && !has_auth_header);
+        let inherited =
+            request_spec.http.auth.take().filter(|_| step.auth.is_none() && !has_auth_header);
         request_spec.http = template.fill_placeholders(dummy_value).options;
         request_spec.http.auth = request_spec.http.auth.take().or(inherited);
 
-        (request_spec.expect.status, request_spec.assert) = (step.status.clone(), step.assert.clone());
+        (request_spec.expect.status, request_spec.assert) =
+            (step.status.clone(), step.assert.clone());
         request_spec.warn.schema.clone_from(&step.warn.schema);
         if step.status.iter().all(|range| range.first >= 300 && range.last < 400) {
             request_spec.http.redirects = 0;
@@ -58,8 +66,16 @@ impl Step {
         // Include the step in the spec, so that its evaluator extracts values from the response.
         request_spec.flow.steps = vec![step.clone()];
         let template = step.placeholders().next().map(|_| template);
-        let origin = step.link().and_then(|_| parse_url(&flow.target).ok()).map(|target_url| target_url.origin());
-        Ok(Self { spec: step.clone(), probe: HttpProbe::prepare(context, &request_spec)?, template, origin })
+        let origin = step
+            .link()
+            .and_then(|_| parse_url(&flow.target).ok())
+            .map(|target_url| target_url.origin());
+        Ok(Self {
+            spec: step.clone(),
+            probe: HttpProbe::prepare(context, &request_spec)?,
+            template,
+            origin,
+        })
     }
 
     /// Returns `true` if every placeholder in this step has a value.
@@ -116,16 +132,26 @@ impl Step {
         let mut last_pending = None;
         // When polling, retry on an unexpected status too, because the resource may not exist or be
         // ready yet.
-        let is_not_ready = |failure: &Failure| self.spec.until.is_some() && failure.reason == Reason::Status;
+        let is_not_ready =
+            |failure: &Failure| self.spec.until.is_some() && failure.reason == Reason::Status;
         loop {
             let mut observation = Observation::new(Outcome::Ok, None, "");
             let result = self
                 .probe
-                .send_with_placeholders(context, check, self.template.as_ref(), session, deadline, &mut observation)
+                .send_with_placeholders(
+                    context,
+                    check,
+                    self.template.as_ref(),
+                    session,
+                    deadline,
+                    &mut observation,
+                )
                 .await;
             let remaining = deadline.remaining(clock::monotonic());
             match result {
-                Err(failure) if std::mem::take(&mut session.is_pending) || is_not_ready(&failure) => {
+                Err(failure)
+                    if std::mem::take(&mut session.is_pending) || is_not_ready(&failure) =>
+                {
                     tries += 1;
                     let last = (observation, Err(failure.with_context(Context::Retries { tries })));
                     if remaining <= self.spec.pause() {
@@ -135,7 +161,9 @@ impl Step {
                 }
                 // Report the unmet condition, which is more useful than the final attempt's
                 // timeout.
-                Err(_) if remaining.is_zero() => return last_pending.unwrap_or((observation, result)),
+                Err(_) if remaining.is_zero() => {
+                    return last_pending.unwrap_or((observation, result));
+                }
                 _ => return (observation, result),
             }
             tokio::time::sleep(self.spec.pause()).await;

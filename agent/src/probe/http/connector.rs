@@ -57,7 +57,9 @@ impl Connector {
             HttpVersion::Http2 => alpn::HTTP_2,
             HttpVersion::Http3 => alpn::HTTP_3,
         };
-        let tls_client = |options: &TlsOptions| context.0.tls.client(options, spec.verifies_certificates(), protocols);
+        let tls_client = |options: &TlsOptions| {
+            context.0.tls.client(options, spec.verifies_certificates(), protocols)
+        };
         let route = Route::new(&spec.network);
         let cross_origin_tls = tls::cross_origin_options(&spec.tls);
 
@@ -66,15 +68,22 @@ impl Connector {
             .proxy
             .as_deref()
             .map(|url| Proxy::new(context, url, route.for_other_host()))
-            .map(|proxy| proxy.map(|proxy| Box::new(proxy.with_force_tunnel(version == HttpVersion::Http2))));
+            .map(|proxy| {
+                proxy.map(|proxy| Box::new(proxy.with_force_tunnel(version == HttpVersion::Http2)))
+            });
         let host_proxy = context.0.rules.proxy.as_ref().filter(|_| proxy.is_none());
 
         Ok(Self {
             version,
-            host_proxy: host_proxy.map(|config| Proxy::from_host_config(context, config).map(Box::new)).transpose()?,
+            host_proxy: host_proxy
+                .map(|config| Proxy::from_host_config(context, config).map(Box::new))
+                .transpose()?,
             proxy: proxy.transpose()?,
             routes: PerHost { other_hosts: route.for_other_host(), monitor_host: route },
-            tls_clients: PerHost { monitor_host: tls_client(&spec.tls)?, other_hosts: tls_client(&cross_origin_tls)? },
+            tls_clients: PerHost {
+                monitor_host: tls_client(&spec.tls)?,
+                other_hosts: tls_client(&cross_origin_tls)?,
+            },
         })
     }
 
@@ -128,26 +137,50 @@ impl Connector {
             let Some(name) = name else { return Err(plaintext_http3_failure(target)) };
             let destination = &target.destination;
             let port = target.port;
-            let quic_target = QuicTarget { destination, port, name, display_name: &target.display_name };
+            let quic_target =
+                QuicTarget { destination, port, name, display_name: &target.display_name };
             // Box the future, because it is large and few checks use HTTP/3.
-            let connecting =
-                Box::pin(quic::connect(context, config.route, quic_target, config.tls, deadline, observation));
+            let connecting = Box::pin(quic::connect(
+                context,
+                config.route,
+                quic_target,
+                config.tls,
+                deadline,
+                observation,
+            ));
             return Ok(Exchange::http3(connecting.await?, target));
         }
 
         let stream = match (proxy, name) {
-            (None, None) => Stream::Plain(config.dial(context, target, deadline, observation).await?),
+            (None, None) => {
+                Stream::Plain(config.dial(context, target, deadline, observation).await?)
+            }
             (None, Some(name)) => {
                 let socket = config.dial(context, target, deadline, observation).await?;
-                let handshake =
-                    handshake_tls(&config.tls.new_handshake(name), &target.display_name, socket, deadline, observation).await?;
+                let handshake = handshake_tls(
+                    &config.tls.new_handshake(name),
+                    &target.display_name,
+                    socket,
+                    deadline,
+                    observation,
+                )
+                .await?;
                 Stream::Tls(Box::new(handshake.stream))
             }
-            (Some(proxy), None) => Box::pin(proxy.dial(context, target, deadline, observation)).await?,
+            (Some(proxy), None) => {
+                Box::pin(proxy.dial(context, target, deadline, observation)).await?
+            }
             (Some(proxy), Some(name)) => {
-                let transport = Box::pin(proxy.dial(context, target, deadline, observation)).await?;
-                let handshake =
-                    handshake_tls(&config.tls.new_handshake(name), &target.display_name, transport, deadline, observation).await?;
+                let transport =
+                    Box::pin(proxy.dial(context, target, deadline, observation)).await?;
+                let handshake = handshake_tls(
+                    &config.tls.new_handshake(name),
+                    &target.display_name,
+                    transport,
+                    deadline,
+                    observation,
+                )
+                .await?;
                 Stream::Tunnel(Box::new(handshake.stream))
             }
         };
@@ -155,7 +188,11 @@ impl Connector {
     }
 
     /// Creates an exchange using the configured HTTP version, or the negotiated version for `auto`.
-    fn start_exchange<'t>(&self, stream: Stream, target: &'t Target) -> Result<Exchange<'t>, Failure> {
+    fn start_exchange<'t>(
+        &self,
+        stream: Stream,
+        target: &'t Target,
+    ) -> Result<Exchange<'t>, Failure> {
         let uses_tls = target.server_name.is_some();
         let negotiated_h2 = stream.alpn_protocol() == Some(b"h2");
         match self.version {

@@ -26,7 +26,8 @@ impl CookieJar {
     /// Stores the cookies set by a response from `url`, ignoring any over the count or size limit.
     pub(super) fn store_cookies(&mut self, url: &Url, headers: &HeaderMap) {
         for value in headers.get_all(SET_COOKIE) {
-            if self.received_count >= limits::MAX_COOKIES || value.len() > limits::MAX_COOKIE_BYTES {
+            if self.received_count >= limits::MAX_COOKIES || value.len() > limits::MAX_COOKIE_BYTES
+            {
                 continue;
             }
             self.received_count += 1;
@@ -42,7 +43,11 @@ impl CookieJar {
 
     /// Builds the `Cookie` header for `url` by appending the stored cookies to the monitor's
     /// `configured` ones.
-    pub(super) fn header(&self, url: &Url, configured: Option<&HeaderValue>) -> Option<HeaderValue> {
+    pub(super) fn header(
+        &self,
+        url: &Url,
+        configured: Option<&HeaderValue>,
+    ) -> Option<HeaderValue> {
         let mut cookies = String::new();
         for (name, value) in self.store.as_ref()?.get_request_values(url) {
             if cookies.len() + name.len() + value.len() > limits::MAX_COOKIE_HEADER_BYTES {
@@ -59,7 +64,9 @@ impl CookieJar {
             return None;
         }
 
-        let mut bytes = configured.map(|configured| [configured.as_bytes(), b"; "].concat()).unwrap_or_default();
+        let mut bytes = configured
+            .map(|configured| [configured.as_bytes(), b"; "].concat())
+            .unwrap_or_default();
         bytes.extend_from_slice(cookies.as_bytes());
         let mut value = HeaderValue::from_bytes(&bytes).ok()?;
         value.set_sensitive(true);
@@ -145,13 +152,17 @@ mod tests {
 
     #[test]
     fn jar_limits_cookie_count_and_size() {
-        let cookies: Vec<String> = (0..limits::MAX_COOKIES * 3).map(|n| format!("c{n}={n}")).collect();
+        let cookies: Vec<String> =
+            (0..limits::MAX_COOKIES * 3).map(|n| format!("c{n}={n}")).collect();
         let cookies: Vec<&str> = cookies.iter().map(String::as_str).collect();
         let header = cookie_header(&jar_with("http://a.test/", &cookies), "http://a.test/");
         assert_eq!(header.split("; ").count(), limits::MAX_COOKIES);
 
         let oversized_cookie = format!("c={}", "x".repeat(limits::MAX_COOKIE_BYTES));
-        assert_eq!(cookie_header(&jar_with("http://a.test/", &[&oversized_cookie]), "http://a.test/"), "");
+        assert_eq!(
+            cookie_header(&jar_with("http://a.test/", &[&oversized_cookie]), "http://a.test/"),
+            ""
+        );
 
         let large_cookies: Vec<String> = (0..limits::MAX_COOKIES)
             .map(|n| format!("c{n}={}", "x".repeat(limits::MAX_COOKIE_BYTES - 10)))

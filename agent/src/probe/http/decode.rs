@@ -50,15 +50,16 @@ impl ContentCoding {
         let values = headers.get_all(CONTENT_ENCODING).iter();
         let tokens = values.flat_map(|value| value.to_str().unwrap_or("?").split(','));
         let tokens = tokens.map(|token| token.trim().to_ascii_lowercase());
-        let codings = tokens.filter(|token| !matches!(token.as_str(), "" | "identity")).map(|token| {
-            match token.as_str() {
-                "gzip" | "x-gzip" => Some(Self::Gzip),
-                "deflate" => Some(Self::Deflate),
-                "br" => Some(Self::Brotli),
-                "zstd" => Some(Self::Zstd),
-                _ => None,
-            }
-        });
+        let codings =
+            tokens.filter(|token| !matches!(token.as_str(), "" | "identity")).map(|token| {
+                match token.as_str() {
+                    "gzip" | "x-gzip" => Some(Self::Gzip),
+                    "deflate" => Some(Self::Deflate),
+                    "br" => Some(Self::Brotli),
+                    "zstd" => Some(Self::Zstd),
+                    _ => None,
+                }
+            });
         codings.collect::<Option<_>>().unwrap_or_default()
     }
 }
@@ -120,7 +121,9 @@ impl Write for BodySink<'_> {
         let accepted = match self {
             Self::Reader { reader, limit } => reader.push(bytes, *limit),
             // Limit intermediate output too, because it might never decode to any body bytes.
-            Self::NextStage { bytes: total, .. } if *total > limits::MAX_INTERMEDIATE_BYTES => false,
+            Self::NextStage { bytes: total, .. } if *total > limits::MAX_INTERMEDIATE_BYTES => {
+                false
+            }
             Self::NextStage { stage, bytes: total } => {
                 *total = total.saturating_add(bytes.len());
                 stage.write(bytes)?;
@@ -182,7 +185,8 @@ impl<'a> DecoderStage<'a> {
     /// For zstd, only the written part of the window is counted, because untouched pages use no
     /// memory.
     fn memory_usage(&mut self) -> usize {
-        let decoded_bytes = usize::try_from(self.sink_mut().reader().bytes_read()).unwrap_or(usize::MAX);
+        let decoded_bytes =
+            usize::try_from(self.sink_mut().reader().bytes_read()).unwrap_or(usize::MAX);
         let decoder_bytes = match self {
             Self::Plain(_) | Self::Rejected(_) => 0,
             Self::Gzip(_) | Self::Deflate(_) => INFLATE_WINDOW_BYTES,

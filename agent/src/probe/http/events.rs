@@ -9,7 +9,7 @@ use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use ::http::header::CONTENT_TYPE;
 use ::http::response::Parts;
-use hyperverge_agent_core::evaluator::{ResponseData, BodyCapture};
+use hyperverge_agent_core::evaluator::{BodyCapture, ResponseData};
 use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::outcome::{Observation, Reason};
 
@@ -39,12 +39,18 @@ impl HttpProbe {
                 Ok(Some(chunk)) => chunk,
                 Ok(None) => return decoder.finish().map_err(|_| exchange.decode_failure()),
                 Err(failure) if self.is_stream && failure.reason == Reason::TimeoutTransfer => {
-                    return self.handle_stream_timeout(failure, decoder, (context, metadata), observation);
+                    return self.handle_stream_timeout(
+                        failure,
+                        decoder,
+                        (context, metadata),
+                        observation,
+                    );
                 }
                 Err(failure) => return Err(failure),
             };
 
-            let elapsed = observation.phases.total() + exchange.transfer_time(true).unwrap_or_default();
+            let elapsed =
+                observation.phases.total() + exchange.transfer_time(true).unwrap_or_default();
             if let Some(http) = &mut observation.details_mut().http {
                 http.first_byte_us
                     .get_or_insert(u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX));
@@ -56,10 +62,17 @@ impl HttpProbe {
                 return Ok(());
             }
 
-            let response = ResponseData { values: metadata.values, ..decoder.reader().response_data(metadata.headers) };
+            let response = ResponseData {
+                values: metadata.values,
+                ..decoder.reader().response_data(metadata.headers)
+            };
             let body_len = response.body.len();
             let needs_full_body = self.evaluator.capture_options().body == BodyCapture::Buffer;
-            if !self.is_stream || (needs_full_body && evaluated_bytes > EAGER_EVALUATION_BYTES && body_len < 2 * last_evaluated_len) {
+            if !self.is_stream
+                || (needs_full_body
+                    && evaluated_bytes > EAGER_EVALUATION_BYTES
+                    && body_len < 2 * last_evaluated_len)
+            {
                 continue;
             }
             evaluated_bytes += body_len;
@@ -80,7 +93,8 @@ impl HttpProbe {
     ) -> Result<(), Failure> {
         let reader = decoder.reader();
         let now_ms = context.0.time.unix_ms();
-        let response = ResponseData { values: metadata.values, ..reader.response_data(metadata.headers) };
+        let response =
+            ResponseData { values: metadata.values, ..reader.response_data(metadata.headers) };
         if reader.bytes_read() == 0 {
             let message = format!("the stream has sent nothing within {}", self.timeout);
             return Err(timeout.map_message(|_| message.into()));
@@ -90,8 +104,9 @@ impl HttpProbe {
         }
 
         let result = self.evaluator.evaluate(observation, &response, now_ms);
-        result
-            .map_err(|error| Failure::from(error).with_context(Context::Stream { timeout: self.timeout }))
+        result.map_err(|error| {
+            Failure::from(error).with_context(Context::Stream { timeout: self.timeout })
+        })
     }
 }
 

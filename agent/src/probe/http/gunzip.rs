@@ -27,7 +27,12 @@ pub(super) struct GzipDecoder<W: Write> {
 
 impl<W: Write> GzipDecoder<W> {
     pub(super) fn new(writer: W) -> Self {
-        Self { member: GzDecoder::new(writer), member_count: 1, is_member_complete: false, lookahead: Vec::new() }
+        Self {
+            member: GzDecoder::new(writer),
+            member_count: 1,
+            is_member_complete: false,
+            lookahead: Vec::new(),
+        }
     }
 
     pub(super) fn get_mut(&mut self) -> &mut W {

@@ -50,7 +50,8 @@ impl<W: Write> DeflateDecoder<W> {
             self.buffer.clear();
             let total_in_before = state.total_in();
             let status = state.decompress_vec(chunk, &mut self.buffer, FlushDecompress::None)?;
-            let consumed = usize::try_from(state.total_in() - total_in_before).unwrap_or(usize::MAX);
+            let consumed =
+                usize::try_from(state.total_in() - total_in_before).unwrap_or(usize::MAX);
             chunk = &chunk[consumed.min(chunk.len())..];
             self.writer.write_all(&self.buffer)?;
             self.is_finished = status == Status::StreamEnd;

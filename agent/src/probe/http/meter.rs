@@ -119,8 +119,8 @@ impl Meter {
     pub(super) fn transfer_time(&self, is_complete: bool) -> Option<Duration> {
         let start = Self::load_time(&self.first_byte_at)?;
         let last_byte_at = if is_complete { Self::load_time(&self.last_byte_at) } else { None };
-        let end =
-            last_byte_at.unwrap_or_else(|| clock::monotonic().saturating_duration_since(self.started_at));
+        let end = last_byte_at
+            .unwrap_or_else(|| clock::monotonic().saturating_duration_since(self.started_at));
         Some(end.saturating_sub(start))
     }
 
@@ -150,7 +150,9 @@ impl Meter {
 
         match scanner.scan(bytes) {
             ScanState::Inactive | ScanState::InHeaders { just_started: false } => {}
-            ScanState::InHeaders { just_started: true } => self.first_byte_at.store(timestamp, Relaxed),
+            ScanState::InHeaders { just_started: true } => {
+                self.first_byte_at.store(timestamp, Relaxed)
+            }
             ScanState::AfterInterim => self.first_byte_at.store(0, Relaxed),
         }
 
@@ -221,7 +223,11 @@ impl HeaderScanner {
             self.offset += 1;
         }
 
-        if self.offset == 0 { ScanState::AfterInterim } else { ScanState::InHeaders { just_started } }
+        if self.offset == 0 {
+            ScanState::AfterInterim
+        } else {
+            ScanState::InHeaders { just_started }
+        }
     }
 }
 
@@ -304,14 +310,18 @@ mod tests {
             (&["HTTP/1.1 200 OK\r\n", "A: b\r\n\r\n"][..], &[started, ScanState::Inactive][..]),
             (&["HTTP/1.1 100 Go\r\n\r\n", "HTTP/1.1 200"], &[ScanState::AfterInterim, started]),
             (&["HTTP/1.1 100 Go\r\n\r\nHTTP/1.1 2"], &[started]),
-            (&["HTTP/1.1 103 E\nLink: x\n", "\n", "H"], &[started, ScanState::AfterInterim, started]),
+            (
+                &["HTTP/1.1 103 E\nLink: x\n", "\n", "H"],
+                &[started, ScanState::AfterInterim, started],
+            ),
             (
                 &["HTTP/1.1", " 103 E\r\nA: b", "\r\n\r", "\n"],
                 &[started, continued, continued, ScanState::AfterInterim],
             ),
         ] {
             let mut scanner = HeaderScanner { is_http1: true, ..HeaderScanner::default() };
-            let states: Vec<ScanState> = reads.iter().map(|read| scanner.scan(read.as_bytes())).collect();
+            let states: Vec<ScanState> =
+                reads.iter().map(|read| scanner.scan(read.as_bytes())).collect();
             assert_eq!(states, expected, "{reads:?}");
         }
         assert_eq!(HeaderScanner::default().scan(b"HTTP/1.1 100 Go\r\n\r\n"), ScanState::Inactive);

@@ -5,8 +5,7 @@
 //! and TLS, and `exchange/` sends the request using the negotiated HTTP version. The body is
 //! decoded by `decode.rs` before it is evaluated.
 
-mod response;
-mod send;
+mod connector;
 mod cookies;
 mod decode;
 mod derived;
@@ -20,12 +19,13 @@ pub(super) mod post;
 mod proxy;
 mod redirect;
 pub(super) mod request;
+mod response;
+mod send;
 mod session;
 mod stream;
 mod target;
 mod tunnel;
 mod unbrotli;
-mod connector;
 
 pub(super) use derived::derive_request_spec;
 pub(super) use placeholders::RawRequest;
@@ -36,9 +36,10 @@ pub(super) use tunnel::Tunnel;
 use super::auth::Credentials;
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use ::http::HeaderValue;
 use ::http::response::Parts;
+use connector::Connector;
 use hyperverge_agent_core::evaluator::Evaluator;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::UrlPrefix;
@@ -48,7 +49,6 @@ use redirect::Hop;
 use request::RequestTemplate;
 use std::sync::Arc;
 use target::Target;
-use connector::Connector;
 
 /// A probe that sends an HTTP request and evaluates the response.
 #[derive(Debug)]
@@ -96,7 +96,11 @@ impl Probe for HttpProbe {
         })?;
 
         Ok(Self {
-            request: PreparedRequest::new(context, Target::parse(context, &spec.target, "target")?, &effective_options),
+            request: PreparedRequest::new(
+                context,
+                Target::parse(context, &spec.target, "target")?,
+                &effective_options,
+            ),
             raw_request: spec.http.placeholders.then(raw_request),
             connector: Connector::new(context, spec)?,
             evaluator: Evaluator::new(spec).map_err(|error| {
@@ -117,9 +121,18 @@ impl Probe for HttpProbe {
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
         let raw_request = self.raw_request.as_deref();
         let mut session =
-            if raw_request.is_some() { Session::with_uuid() } else { Session::default() }.configure_preview(context);
+            if raw_request.is_some() { Session::with_uuid() } else { Session::default() }
+                .configure_preview(context);
         let output = timed!(self.timeout, |deadline, observation| {
-            self.send_with_placeholders(context, check, raw_request, &mut session, &mut deadline, &mut observation).await
+            self.send_with_placeholders(
+                context,
+                check,
+                raw_request,
+                &mut session,
+                &mut deadline,
+                &mut observation,
+            )
+            .await
         });
         session.finish(output)
     }
@@ -136,7 +149,8 @@ impl HttpProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let request = raw_request.map(|raw| self.prepare_request(context, raw, session)).transpose()?;
+        let request =
+            raw_request.map(|raw| self.prepare_request(context, raw, session)).transpose()?;
         self.send(context, check, request.as_deref(), session, deadline, observation).await
     }
 

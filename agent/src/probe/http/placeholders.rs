@@ -1,7 +1,7 @@
 //! Substitutes the placeholders in a request, escaping each value for the context it appears in.
 
 use hyperverge_protocol::monitor::{Auth, HttpOptions};
-use hyperverge_protocol::placeholders::{BodyFormat, expand_template, url_encode, names};
+use hyperverge_protocol::placeholders::{BodyFormat, expand_template, names, url_encode};
 
 /// Maximum total size of the values substituted into one request. This is enough to include a full
 /// response body several times.
@@ -19,7 +19,8 @@ impl RawRequest {
     /// soon as the limit is exceeded.
     pub(in crate::probe) fn is_within_size_limit(&self, lookup: impl Fn(&str) -> String) -> bool {
         let options = &self.options;
-        let templates = options.headers.values().chain(&options.body).chain([&self.url]).map(String::as_str);
+        let templates =
+            options.headers.values().chain(&options.body).chain([&self.url]).map(String::as_str);
         let templates = templates.chain(options.auth.iter().flat_map(Auth::templates));
         let consume = |remaining: usize, name| remaining.checked_sub(lookup(name).len());
         templates.flat_map(names).try_fold(MAX_SUBSTITUTED_BYTES, consume).is_some()
@@ -28,13 +29,20 @@ impl RawRequest {
     #[must_use]
     pub(in crate::probe) fn fill_placeholders(&self, lookup: impl Fn(&str) -> String) -> Self {
         // Strip control characters, because a newline in a value would inject another header.
-        let header_value = |name: &str| lookup(name).chars().filter(|c| !c.is_control()).collect::<String>();
+        let header_value =
+            |name: &str| lookup(name).chars().filter(|c| !c.is_control()).collect::<String>();
         let original = &self.options;
         let body_format = BodyFormat::detect(&self.options);
-        let headers = original.headers.iter().map(|(name, text)| (name.clone(), expand_template(text, header_value)));
+        let headers = original
+            .headers
+            .iter()
+            .map(|(name, text)| (name.clone(), expand_template(text, header_value)));
         let options = HttpOptions {
             headers: headers.collect(),
-            body: original.body.as_ref().map(|body| expand_template(body, |name| body_format.escape(&lookup(name)))),
+            body: original
+                .body
+                .as_ref()
+                .map(|body| expand_template(body, |name| body_format.escape(&lookup(name)))),
             auth: original.auth.as_ref().map(|auth| auth.expand_placeholders(header_value)),
             ..original.clone()
         };
@@ -60,7 +68,8 @@ mod tests {
     fn repeated_large_value_exceeds_size_limit() {
         let fits = |repeats| {
             let options = HttpOptions { body: Some("{{v}}".repeat(repeats)), ..Default::default() };
-            RawRequest { url: String::new(), options }.is_within_size_limit(|_| "v".repeat(MAX_SUBSTITUTED_BYTES / 4))
+            RawRequest { url: String::new(), options }
+                .is_within_size_limit(|_| "v".repeat(MAX_SUBSTITUTED_BYTES / 4))
         };
         assert_eq!([4, 5, 10_000].map(fits), [true, false, false]);
     }
@@ -71,7 +80,8 @@ mod tests {
             serde_json::json!({ "headers": { "a": "b {{v}}" }, "body": "{\"v\": \"{{v}}\"}" });
         let options = serde_json::from_value(options).expect("options");
         let request = RawRequest { url: "https://a.example/x/{{v}}?q={{v}}".to_owned(), options };
-        let RawRequest { url, options } = request.fill_placeholders(|_| "a/b \"c\"\r\n&d".to_owned());
+        let RawRequest { url, options } =
+            request.fill_placeholders(|_| "a/b \"c\"\r\n&d".to_owned());
         let encoded = "a%2Fb%20%22c%22%0D%0A%26d";
         assert_eq!(url, format!("https://a.example/x/{encoded}?q={encoded}"));
         assert_eq!(options.headers["a"], "b a/b \"c\"&d");

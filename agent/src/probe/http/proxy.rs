@@ -20,7 +20,7 @@ use super::target::Target;
 use crate::clock;
 use crate::probe::ProbeContext;
 use crate::probe::deadline::{Deadline, Phase};
-use crate::probe::dial::{add_duration, dial, handshake_tls, elapsed_since};
+use crate::probe::dial::{add_duration, dial, elapsed_since, handshake_tls};
 use crate::probe::endpoint::server_name;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
@@ -70,15 +70,29 @@ impl Proxy {
     /// Creates a proxy from a monitor's `http.proxy` URL. `route` is the route for hosts other than
     /// the target.
     pub(super) fn new(context: &ProbeContext, url: &str, route: Route) -> Result<Self, Failure> {
-        Self::from_config(context, parse_proxy(url).map_err(|error| invalid_proxy(&error.to_string()))?, route)
+        Self::from_config(
+            context,
+            parse_proxy(url).map_err(|error| invalid_proxy(&error.to_string()))?,
+            route,
+        )
     }
 
     /// Creates a proxy from the agent's `[egress]` settings.
-    pub(super) fn from_host_config(context: &ProbeContext, proxy: &egress::Proxy) -> Result<Self, Failure> {
-        Ok(Self { is_host_proxy: true, ..Self::from_config(context, proxy.clone(), Route::for_host_proxy())? })
+    pub(super) fn from_host_config(
+        context: &ProbeContext,
+        proxy: &egress::Proxy,
+    ) -> Result<Self, Failure> {
+        Ok(Self {
+            is_host_proxy: true,
+            ..Self::from_config(context, proxy.clone(), Route::for_host_proxy())?
+        })
     }
 
-    fn from_config(context: &ProbeContext, proxy: egress::Proxy, route: Route) -> Result<Self, Failure> {
+    fn from_config(
+        context: &ProbeContext,
+        proxy: egress::Proxy,
+        route: Route,
+    ) -> Result<Self, Failure> {
         let destination = route
             .policy(context)
             .check_url_host(&proxy.url)
@@ -90,13 +104,18 @@ impl Proxy {
             ProxyScheme::Https => {
                 let client = context.0.tls.client(&TlsOptions::default(), true, alpn::HTTP_1)?;
                 let name = server_name(&host);
-                Some((client, name.ok_or_else(|| invalid_proxy("must name a host TLS can verify"))?))
+                Some((
+                    client,
+                    name.ok_or_else(|| invalid_proxy("must name a host TLS can verify"))?,
+                ))
             }
             ProxyScheme::Http | ProxyScheme::Socks5 => None,
         };
         let protocol = match proxy.scheme {
             ProxyScheme::Socks5 => ProxyProtocol::Socks5 {
-                credentials: proxy.credentials.map(|(user, password)| SocksCredentials(user, password)),
+                credentials: proxy
+                    .credentials
+                    .map(|(user, password)| SocksCredentials(user, password)),
             },
             ProxyScheme::Http | ProxyScheme::Https => {
                 ProxyProtocol::Http { tls, authorization: proxy_authorization(&proxy) }
@@ -163,7 +182,8 @@ impl Proxy {
     ) -> Result<Stream, Failure> {
         context.check_port_allowed(target.port)?;
         let result = self.connect_to_proxy(context, deadline, observation).await;
-        let mut stream = result.map_err(|failure| self.attribute_to_host(self.attribute_to_proxy(failure)))?;
+        let mut stream =
+            result.map_err(|failure| self.attribute_to_host(self.attribute_to_proxy(failure)))?;
         if self.forwards_requests(target) {
             return Ok(stream);
         }
@@ -191,14 +211,22 @@ impl Proxy {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<Stream, Failure> {
-        let socket = dial(context, &self.route, &self.destination, self.port, deadline, observation).await?;
+        let socket =
+            dial(context, &self.route, &self.destination, self.port, deadline, observation).await?;
         let ProxyProtocol::Http { tls: Some((client, name)), .. } = &self.protocol else {
             return Ok(Stream::Plain(socket));
         };
         // Use a separate observation, so that the proxy's certificate isn't reported as the
         // target's.
         let mut proxy_observation = Observation::new(Outcome::Ok, None, "");
-        let handshake = handshake_tls(&client.new_handshake(name), &self.display_name, socket, deadline, &mut proxy_observation).await;
+        let handshake = handshake_tls(
+            &client.new_handshake(name),
+            &self.display_name,
+            socket,
+            deadline,
+            &mut proxy_observation,
+        )
+        .await;
         add_duration(&mut observation.phases.tls, proxy_observation.phases.tls);
         Ok(Stream::Tls(Box::new(handshake?.stream)))
     }
@@ -290,7 +318,8 @@ impl Proxy {
         let mut request = vec![5, 1, 0];
         request.extend(socks_address(target).ok_or_else(|| self.malformed())?);
         request.extend(target.port.to_be_bytes());
-        let [version, reply, _, address_type]: [u8; 4] = self.send_and_read(stream, &request).await?;
+        let [version, reply, _, address_type]: [u8; 4] =
+            self.send_and_read(stream, &request).await?;
         if version != 5 {
             return Err(self.malformed());
         }

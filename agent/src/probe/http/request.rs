@@ -105,7 +105,8 @@ impl RequestTemplate {
         }
 
         let body = options.body.clone().map_or_else(Bytes::new, Bytes::from);
-        let cross_origin_headers = (cross_origin_headers != headers).then_some(cross_origin_headers);
+        let cross_origin_headers =
+            (cross_origin_headers != headers).then_some(cross_origin_headers);
         let headers = if headers == **defaults { Arc::clone(defaults) } else { Arc::new(headers) };
         Self { headers, cross_origin_headers, send_check_header, body }
     }
@@ -126,9 +127,11 @@ impl RequestTemplate {
     /// Only the monitor's custom headers (those marked as sensitive) are signed, because proxies
     /// may modify the others.
     pub(super) fn signed_parts<'a>(&'a self, hop: &'a Hop) -> sigv4::Request<'a> {
-        let is_sent =
-            |name: &HeaderName| name != COOKIE && (hop.include_body || !BODY_HEADERS.contains(name));
-        let custom_headers = self.headers.iter().filter(|(name, value)| value.is_sensitive() && is_sent(name));
+        let is_sent = |name: &HeaderName| {
+            name != COOKIE && (hop.include_body || !BODY_HEADERS.contains(name))
+        };
+        let custom_headers =
+            self.headers.iter().filter(|(name, value)| value.is_sensitive() && is_sent(name));
         sigv4::Request {
             method: hop.method.as_str(),
             url: &hop.target.url,
@@ -197,7 +200,9 @@ impl RequestTemplate {
 }
 
 /// Parses the monitor's custom headers, which `MonitorSpec::check` has already validated.
-fn parse_headers(headers: &BTreeMap<String, String>) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
+fn parse_headers(
+    headers: &BTreeMap<String, String>,
+) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
     headers.iter().filter_map(|(name, value)| {
         let name = HeaderName::from_bytes(name.as_bytes()).ok()?;
         let mut value = HeaderValue::from_bytes(value.as_bytes()).ok()?;

@@ -31,8 +31,14 @@ impl HttpProbe {
         if let Err(error) = status_result.clone()
             && !(step.is_some() && head.status.is_success())
         {
-            observation.sample = exchange.read_sample(&head.headers, &mut reservation, deadline).await;
-            session.record_preview(step, head, &observation.sample, observation.sample.len() >= MAX_SAMPLE_BYTES);
+            observation.sample =
+                exchange.read_sample(&head.headers, &mut reservation, deadline).await;
+            session.record_preview(
+                step,
+                head,
+                &observation.sample,
+                observation.sample.len() >= MAX_SAMPLE_BYTES,
+            );
             return Err(error.into());
         }
 
@@ -41,19 +47,32 @@ impl HttpProbe {
         let keep_body = session.captured_response.is_some() || session.preview.is_some();
         let reader = if keep_body { reader.buffer_all() } else { reader };
         let mut decoder = BodyDecoder::new(&head.headers, reader, self.body_limit);
-        let headers = if self.evaluator.capture_options().headers { header_pairs(head) } else { Vec::new() };
+        let headers =
+            if self.evaluator.capture_options().headers { header_pairs(head) } else { Vec::new() };
         let read_result = if self.measures_first_byte {
             let body = (&mut decoder, &mut reservation);
             let metadata = (
                 context,
-                ResponseData { headers: &headers, values: Some(&session.values), ..ResponseData::default() },
+                ResponseData {
+                    headers: &headers,
+                    values: Some(&session.values),
+                    ..ResponseData::default()
+                },
             );
-            Box::pin(self.read_body_incrementally(&mut exchange, body, metadata, deadline, observation)).await
+            Box::pin(self.read_body_incrementally(
+                &mut exchange,
+                body,
+                metadata,
+                deadline,
+                observation,
+            ))
+            .await
         } else {
             exchange.read_body(&mut decoder, &mut reservation, deadline).await
         };
         add_duration(&mut observation.phases.transfer, exchange.transfer_time(read_result.is_ok()));
-        let read_result = read_result.map_err(|failure| events::add_stream_hint(failure, head, self));
+        let read_result =
+            read_result.map_err(|failure| events::add_stream_hint(failure, head, self));
 
         let reader = decoder.into_reader();
         observation.body_bytes = reader.bytes_read();
@@ -74,11 +93,19 @@ impl HttpProbe {
             if body.len() > DEFAULT_BODY_LIMIT {
                 reservation.grow_to(body.len() * limits::JSON_MEMORY_FACTOR)?;
             }
-            let response = ResponseData { values: Some(&session.values), ..reader.response_data(&headers) };
-            let evaluation = self.evaluator.evaluate_and_extract(observation, &response, context.0.time.unix_ms());
+            let response =
+                ResponseData { values: Some(&session.values), ..reader.response_data(&headers) };
+            let evaluation = self.evaluator.evaluate_and_extract(
+                observation,
+                &response,
+                context.0.time.unix_ms(),
+            );
             observation.details_mut().measurements = evaluation.measurements;
             session.is_pending = evaluation.is_pending;
-            evaluation.extracted.into_iter().for_each(|(name, value)| session.store_value(name, value));
+            evaluation
+                .extracted
+                .into_iter()
+                .for_each(|(name, value)| session.store_value(name, value));
             Ok(evaluation.result?)
         });
 

@@ -2,7 +2,7 @@
 
 use super::exchange::version_str;
 use super::redirect::{self, Hop};
-use super::{PreparedRequest, HttpProbe, Session, header_pairs};
+use super::{HttpProbe, PreparedRequest, Session, header_pairs};
 use crate::probe::auth::AuthSession;
 use crate::probe::deadline::Deadline;
 use crate::probe::dial::add_duration;
@@ -11,7 +11,7 @@ use crate::probe::{CheckId, ProbeContext};
 use ::http::StatusCode;
 use ::http::header::WWW_AUTHENTICATE;
 use ::http::response::Parts;
-use hyperverge_agent_core::secrets::{secrets_in_headers, sanitise_headers};
+use hyperverge_agent_core::secrets::{sanitise_headers, secrets_in_headers};
 use hyperverge_protocol::outcome::{HttpFacts, Observation, Outcome, Reason};
 
 /// gRPC's `UNAUTHENTICATED` status code, which is sent with HTTP status 200.
@@ -35,7 +35,8 @@ impl HttpProbe {
             None => None,
         };
         let request = (prepared.unwrap_or(&self.request), &mut login);
-        let result = self.follow_redirects(context, check, request, session, deadline, observation).await;
+        let result =
+            self.follow_redirects(context, check, request, session, deadline, observation).await;
         session.secrets.extend(login.into_iter().flat_map(AuthSession::into_tokens));
         result
     }
@@ -44,7 +45,10 @@ impl HttpProbe {
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-        (PreparedRequest { first_hop, template }, login): (&PreparedRequest, &mut Option<AuthSession<'_>>),
+        (PreparedRequest { first_hop, template }, login): (
+            &PreparedRequest,
+            &mut Option<AuthSession<'_>>,
+        ),
         session: &mut Session,
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
@@ -53,7 +57,10 @@ impl HttpProbe {
         loop {
             let previous_phases = observation.phases;
             let is_monitor_host = hop.target.url.host() == first_hop.target.url.host();
-            let mut exchange = self.connector.connect(context, &hop, is_monitor_host, deadline, observation).await?;
+            let mut exchange = self
+                .connector
+                .connect(context, &hop, is_monitor_host, deadline, observation)
+                .await?;
             let proxy = self.connector.proxy_for(context, &hop.target, is_monitor_host)?;
             let login = login.as_mut().filter(|_| !hop.is_cross_origin);
             let mut request = template.build_request(&hop, check, &session.jar, proxy);
@@ -78,9 +85,9 @@ impl HttpProbe {
             }
             if let Some(login) = login {
                 let challenges = auth_challenges(&head).filter(|_| hop.authorization.is_none());
-                if let Some(authorization) =
-                    challenges.and_then(|challenge| login.digest_response(&challenge, &template.signed_parts(&hop)))
-                {
+                if let Some(authorization) = challenges.and_then(|challenge| {
+                    login.digest_response(&challenge, &template.signed_parts(&hop))
+                }) {
                     hop.authorization = Some(authorization);
                     continue;
                 }
@@ -101,11 +108,15 @@ impl HttpProbe {
                 if self.step_name.is_some() || session.preview.is_some() {
                     session.record_response(&hop.target.url, &head);
                 }
-                let result = self.handle_response(context, exchange, &head, session, deadline, observation).await;
+                let result = self
+                    .handle_response(context, exchange, &head, session, deadline, observation)
+                    .await;
                 if result.is_err() {
                     session.secrets.extend(secrets_in_headers(&header_pairs(&head)));
                 }
-                return result.map_err(|failure| record_headers(self.annotate_with_node(failure, &head), &head, observation));
+                return result.map_err(|failure| {
+                    record_headers(self.annotate_with_node(failure, &head), &head, observation)
+                });
             };
 
             if observation.redirects >= self.max_redirects {
@@ -144,6 +155,7 @@ fn record_headers(failure: Failure, head: &Parts, observation: &mut Observation)
 
 /// Returns the `WWW-Authenticate` challenges of a 401 response, separated by commas.
 fn auth_challenges(head: &Parts) -> Option<String> {
-    let values = head.headers.get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
+    let values =
+        head.headers.get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
     (head.status == StatusCode::UNAUTHORIZED).then(|| values.collect::<Vec<_>>().join(", "))
 }

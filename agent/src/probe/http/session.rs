@@ -3,7 +3,7 @@
 use super::cookies::CookieJar;
 use super::header_pairs;
 use crate::clock;
-use crate::probe::{ProbeOutput, ProbeContext};
+use crate::probe::{ProbeContext, ProbeOutput};
 use ::http::HeaderMap;
 use ::http::response::Parts;
 use hyperverge_agent_core::secrets::build_response_preview;
@@ -88,7 +88,11 @@ impl Session {
     /// Returns the substitution for `{{name}}`. Extracted values take precedence over built-in
     /// placeholders.
     pub(super) fn placeholder_value(&self, name: &str, now_ms: i64) -> String {
-        self.values.get(name).map(value_to_string).or_else(|| time(name, now_ms)).unwrap_or_default()
+        self.values
+            .get(name)
+            .map(value_to_string)
+            .or_else(|| time(name, now_ms))
+            .unwrap_or_default()
     }
 
     /// Enables response previews if `context` requests them.
@@ -97,18 +101,33 @@ impl Session {
     }
 
     /// Adds a response to the preview, replacing any earlier attempt at the same step.
-    pub(super) fn record_preview(&mut self, step: Option<&str>, head: &Parts, body: &[u8], is_truncated: bool) {
+    pub(super) fn record_preview(
+        &mut self,
+        step: Option<&str>,
+        head: &Parts,
+        body: &[u8],
+        is_truncated: bool,
+    ) {
         let Some(preview) = &mut self.preview else { return };
         let step = step.unwrap_or_default();
         preview.answers.retain(|response| response.step != step);
-        preview.answers.push(build_response_preview(step, head.status.as_u16(), &header_pairs(head), body, is_truncated));
+        preview.answers.push(build_response_preview(
+            step,
+            head.status.as_u16(),
+            &header_pairs(head),
+            body,
+            is_truncated,
+        ));
     }
 
     /// Adds the preview to `output`, along with the tokens, values and cookies received from the
     /// target.
     pub(in crate::probe) fn finish(self, mut output: ProbeOutput) -> ProbeOutput {
         output.observation.preview = self.preview;
-        ProbeOutput { received_secrets: self.secrets.into_iter().chain(self.jar.values).collect(), ..output }
+        ProbeOutput {
+            received_secrets: self.secrets.into_iter().chain(self.jar.values).collect(),
+            ..output
+        }
     }
 }
 

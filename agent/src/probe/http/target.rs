@@ -6,7 +6,7 @@ use crate::probe::failure::Failure;
 use ::http::header::{CONNECTION, HOST};
 use ::http::uri::{Authority, PathAndQuery, Scheme};
 use ::http::{HeaderValue, Request, Uri};
-use hyperverge_protocol::egress::{EgressViolation, Destination, EgressPolicy, parse_url};
+use hyperverge_protocol::egress::{Destination, EgressPolicy, EgressViolation, parse_url};
 use hyperverge_protocol::outcome::Reason;
 use rustls_pki_types::ServerName;
 use url::Url;
@@ -62,7 +62,9 @@ impl Target {
         let host = url.host().ok_or(InvalidUrl("must name a host"))?;
         let port = url.port_or_known_default().ok_or(InvalidUrl("must have a port"))?;
         let server_name = match url.scheme() {
-            "https" => Some(server_name(&host).ok_or(InvalidUrl("must name a host TLS can verify"))?),
+            "https" => {
+                Some(server_name(&host).ok_or(InvalidUrl("must name a host TLS can verify"))?)
+            }
             _ => None,
         };
 
@@ -70,8 +72,8 @@ impl Target {
             Some(port) => format!("{host}:{port}"),
             None => host.to_string(),
         };
-        let host_header =
-            HeaderValue::try_from(&display_name).map_err(|_| InvalidUrl("must name a host for a header"))?;
+        let host_header = HeaderValue::try_from(&display_name)
+            .map_err(|_| InvalidUrl("must name a host for a header"))?;
 
         let path = match url.query() {
             Some(query) => format!("{}?{query}", url.path()),

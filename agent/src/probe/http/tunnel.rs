@@ -41,8 +41,14 @@ impl Tunnel {
     ) -> Result<Stream, Failure> {
         let transport = self.proxy.dial(context, &self.target, deadline, observation).await?;
         let Some(TlsParams { client, name }) = tls else { return Ok(transport) };
-        let handshake =
-            handshake_tls(&client.new_handshake(name), &self.target.display_name, transport, deadline, observation).await?;
+        let handshake = handshake_tls(
+            &client.new_handshake(name),
+            &self.target.display_name,
+            transport,
+            deadline,
+            observation,
+        )
+        .await?;
         Ok(Stream::Tunnel(Box::new(handshake.stream)))
     }
 }

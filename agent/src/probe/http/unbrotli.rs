@@ -14,7 +14,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 const BUFFER_SIZE: usize = 4 * 1024;
 
 type Bytes = <StandardAlloc as Allocator<u8>>::AllocatedMemory;
-type Decoder<W> = DecompressorWriterCustomAlloc<W, Bytes, CountingAllocator, CountingAllocator, CountingAllocator>;
+type Decoder<W> = DecompressorWriterCustomAlloc<
+    W,
+    Bytes,
+    CountingAllocator,
+    CountingAllocator,
+    CountingAllocator,
+>;
 
 /// A brotli decoder that writes its output to `W`.
 pub(super) struct BrotliDecoder<W: Write> {
@@ -26,9 +32,13 @@ impl<W: Write> BrotliDecoder<W> {
     pub(super) fn new(writer: W) -> Self {
         let allocator = CountingAllocator::default();
         let allocated_bytes = Arc::clone(&allocator.0);
-        let [mut byte_alloc, word_alloc, table_alloc] = [allocator.clone(), allocator.clone(), allocator];
+        let [mut byte_alloc, word_alloc, table_alloc] =
+            [allocator.clone(), allocator.clone(), allocator];
         let buffer = Allocator::<u8>::alloc_cell(&mut byte_alloc, BUFFER_SIZE);
-        Self { decoder: Decoder::new(writer, buffer, byte_alloc, word_alloc, table_alloc), allocated_bytes }
+        Self {
+            decoder: Decoder::new(writer, buffer, byte_alloc, word_alloc, table_alloc),
+            allocated_bytes,
+        }
     }
 
     pub(super) fn write_all(&mut self, chunk: &[u8]) -> io::Result<()> {

@@ -24,11 +24,11 @@ use super::failure::Failure;
 use super::limits::{MAX_CONNECT_ADDRESSES, PING_FALLBACK_DELAY};
 use super::order::interleave_families;
 use super::route::Route;
-use super::{CheckId, ProbeOutput, Probe, ProbeContext};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use crate::clock;
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::egress::{EgressViolation, Destination, parse_endpoint};
+use hyperverge_protocol::egress::{Destination, EgressViolation, parse_endpoint};
 use hyperverge_protocol::monitor::{IcmpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use packet::Version;
@@ -94,20 +94,30 @@ impl IcmpProbe {
         let addresses = self.resolve_addresses(context, deadline, observation).await?;
         let (round, all_sent) = match &*addresses {
             [address] => {
-                let mut round =
-                    self.start_first_reachable(context, std::iter::once(*address), deadline.expires_at(), observation)?;
+                let mut round = self.start_first_reachable(
+                    context,
+                    std::iter::once(*address),
+                    deadline.expires_at(),
+                    observation,
+                )?;
                 let all_sent = self.send_remaining(&mut round, deadline).await?;
                 wait_for_responses(&round, deadline).await;
                 (round, all_sent)
             }
             // Box the future, because few targets have more than one address.
-            candidates => Box::pin(self.ping_each_address(context, candidates, deadline, observation)).await?,
+            candidates => {
+                Box::pin(self.ping_each_address(context, candidates, deadline, observation)).await?
+            }
         };
 
         observation.address = Some(SocketAddr::new(round.address, 0));
         let summary = round.summary();
         add_duration(&mut observation.phases.processing, summary.mean_rtt);
-        let result = if all_sent { self.evaluate_loss(&round, &summary) } else { Err(self.send_timeout_failure(observation)) };
+        let result = if all_sent {
+            self.evaluate_loss(&round, &summary)
+        } else {
+            Err(self.send_timeout_failure(observation))
+        };
         observation.details_mut().icmp = Some(summary.stats);
         result
     }
@@ -124,26 +134,35 @@ impl IcmpProbe {
         let mut remaining = addresses.iter().copied().take(MAX_CONNECT_ADDRESSES).peekable();
         let mut unanswered_rounds: Vec<PingRound> = Vec::new();
         let (round, all_sent) = loop {
-            let mut round =
-                match (self.start_first_reachable(context, &mut remaining, deadline.expires_at(), observation), unanswered_rounds.pop()) {
-                    (Ok(round), previous) => {
-                        unanswered_rounds.extend(previous);
-                        round
-                    }
-                    // No other address is reachable, so spend the remaining time waiting for the
-                    // previous one.
-                    (Err(_), Some(previous)) => {
-                        wait_for_responses(&previous, deadline).await;
-                        break (previous, true);
-                    }
-                    (Err(failure), None) => return Err(failure),
-                };
+            let mut round = match (
+                self.start_first_reachable(
+                    context,
+                    &mut remaining,
+                    deadline.expires_at(),
+                    observation,
+                ),
+                unanswered_rounds.pop(),
+            ) {
+                (Ok(round), previous) => {
+                    unanswered_rounds.extend(previous);
+                    round
+                }
+                // No other address is reachable, so spend the remaining time waiting for the
+                // previous one.
+                (Err(_), Some(previous)) => {
+                    wait_for_responses(&previous, deadline).await;
+                    break (previous, true);
+                }
+                (Err(failure), None) => return Err(failure),
+            };
 
             let all_sent = self.send_remaining(&mut round, deadline).await?;
-            let can_try_next = remaining.peek().is_some() && self.has_time_for_next_address(deadline);
+            let can_try_next =
+                remaining.peek().is_some() && self.has_time_for_next_address(deadline);
             if can_try_next {
                 // Ignore a timeout, because the reply count is checked below.
-                let _result = tokio::time::timeout(PING_FALLBACK_DELAY, round.wait_until_complete()).await;
+                let _result =
+                    tokio::time::timeout(PING_FALLBACK_DELAY, round.wait_until_complete()).await;
             }
             if !can_try_next || round.summary().stats.received > 0 {
                 wait_for_responses(&round, deadline).await;
@@ -153,7 +172,8 @@ impl IcmpProbe {
         };
 
         let has_reply = |round: &PingRound| round.summary().stats.received > 0;
-        let late_round = unanswered_rounds.into_iter().find(has_reply).filter(|_| !has_reply(&round));
+        let late_round =
+            unanswered_rounds.into_iter().find(has_reply).filter(|_| !has_reply(&round));
         Ok(late_round.map_or((round, all_sent), |late_round| (late_round, true)))
     }
 
@@ -171,7 +191,8 @@ impl IcmpProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<Cow<'_, [IpAddr]>, Failure> {
-        let resolved = self.route.resolve(context, &self.destination, deadline, observation).await?;
+        let resolved =
+            self.route.resolve(context, &self.destination, deadline, observation).await?;
         // Most targets are a single IPv4 address, which needs no conversion.
         if let [IpAddr::V4(_)] = *resolved {
             return Ok(resolved);
@@ -216,7 +237,8 @@ impl IcmpProbe {
             dont_fragment: self.options.dont_fragment,
         };
         let socket = context.0.icmp_sockets.get(config).map_err(|error| socket_failure(&error))?;
-        let mut round = PingRound::new(socket, address, self.options.packets, self.options.size, deadline);
+        let mut round =
+            PingRound::new(socket, address, self.options.packets, self.options.size, deadline);
         round.send().map_err(|error| send_failure(address, &error))?;
         Ok(round)
     }
@@ -262,7 +284,9 @@ impl IcmpProbe {
         }
         let message = match stats.sent {
             1 => format!("{address} did not answer an echo request within {}", self.timeout),
-            sent => format!("{address} answered none of {sent} echo requests within {}", self.timeout),
+            sent => {
+                format!("{address} answered none of {sent} echo requests within {}", self.timeout)
+            }
         };
         Err(Failure::target(Reason::IcmpNoReply, message))
     }
@@ -306,8 +330,9 @@ pub enum PingPermission {
 pub fn check_ping_permission() -> Result<PingPermission, Failure> {
     let open = |version| {
         let config = SocketConfig { version, ttl: None, dont_fragment: false };
-        socket::open(config, 0)
-            .map(|(_, is_raw)| if is_raw { PingPermission::RawSockets } else { PingPermission::PingSockets })
+        socket::open(config, 0).map(|(_, is_raw)| {
+            if is_raw { PingPermission::RawSockets } else { PingPermission::PingSockets }
+        })
     };
     open(Version::V4)
         .or_else(|error| open(Version::V6).map_err(|_| error))
@@ -328,8 +353,9 @@ fn socket_failure(error: &io::Error) -> Failure {
 /// Returns the failure for a request that couldn't be sent, attributed to the agent rather than the
 /// target.
 fn send_failure(address: IpAddr, error: &io::Error) -> Failure {
-    let unsupported =
-        |reason, description: &str| Failure::unsupported(reason, format!("the agent's host {description} {address}"));
+    let unsupported = |reason, description: &str| {
+        Failure::unsupported(reason, format!("the agent's host {description} {address}"))
+    };
     match error.kind() {
         ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable => {
             unsupported(Reason::UnsupportedFamily, "has no route to")

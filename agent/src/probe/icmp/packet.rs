@@ -179,7 +179,9 @@ fn parse_embedded_ipv6(packet: &[u8]) -> Option<(IpAddr, &[u8])> {
     match header[6] {
         ICMPV6 => Some((destination.into(), rest)),
         FRAGMENT => match rest.split_first_chunk::<8>()? {
-            ([ICMPV6, _, 0, offset_low, ..], request) if offset_low & 0xf8 == 0 => Some((destination.into(), request)),
+            ([ICMPV6, _, 0, offset_low, ..], request) if offset_low & 0xf8 == 0 => {
+                Some((destination.into(), request))
+            }
             _ => None,
         },
         _ => None,
@@ -246,7 +248,8 @@ mod tests {
                     panic!("{version:?} {quoted_len}");
                 };
                 assert_eq!((icmp_error.kind, icmp_error.code), (kind, code));
-                let expected = QuotedRequest { id: 77, sequence: 9, token, destination: Some(destination) };
+                let expected =
+                    QuotedRequest { id: 77, sequence: 9, token, destination: Some(destination) };
                 assert_eq!(quoted, expected);
             }
             assert_eq!(parse(version, &error_message(version, kind, code, 7)), None);

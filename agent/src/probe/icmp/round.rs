@@ -97,13 +97,25 @@ impl PingRound {
         let request_count = request_count.into();
         let collector = Arc::new(ResponseCollector::new(request_count, deadline));
         let initial_drop_count = socket.drop_count();
-        Self { socket, collector, address, payload_len, sent_serials: Vec::with_capacity(request_count), initial_drop_count }
+        Self {
+            socket,
+            collector,
+            address,
+            payload_len,
+            sent_serials: Vec::with_capacity(request_count),
+            initial_drop_count,
+        }
     }
 
     /// Sends the next request.
     pub(super) fn send(&mut self) -> io::Result<()> {
         let index = self.sent_serials.len();
-        self.sent_serials.push(self.socket.send(self.address, self.payload_len, &self.collector, index)?);
+        self.sent_serials.push(self.socket.send(
+            self.address,
+            self.payload_len,
+            &self.collector,
+            index,
+        )?);
         Ok(())
     }
 
@@ -145,7 +157,11 @@ impl PingRound {
             Some(PingResponse::Error(error, sender)) => Some((*error, *sender)),
             _ => None,
         });
-        PingSummary { stats: compute_stats(self.sent_serials.len(), rtts.clone()), mean_rtt: mean(rtts), last_error }
+        PingSummary {
+            stats: compute_stats(self.sent_serials.len(), rtts.clone()),
+            mean_rtt: mean(rtts),
+            last_error,
+        }
     }
 }
 
@@ -161,7 +177,8 @@ pub(super) struct PingSummary {
 /// sample.
 fn compute_stats(sent: usize, rtts: impl Iterator<Item = Duration> + Clone) -> IcmpFacts {
     let to_u32 = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-    let deltas = rtts.clone().zip(rtts.clone().skip(1)).map(|(previous, next)| previous.abs_diff(next));
+    let deltas =
+        rtts.clone().zip(rtts.clone().skip(1)).map(|(previous, next)| previous.abs_diff(next));
     IcmpFacts {
         sent: to_u32(sent),
         received: to_u32(rtts.clone().count()),

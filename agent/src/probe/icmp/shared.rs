@@ -6,12 +6,12 @@
 //! arrived. Round-trip times end when the kernel receives the reply, not when the task reads it.
 
 use super::fault::IcmpError;
-use super::packet::{self, Message, QuotedRequest, MAX_REQUEST_BYTES, Token, Version};
+use super::packet::{self, MAX_REQUEST_BYTES, Message, QuotedRequest, Token, Version};
 use super::round::{PingResponse, ResponseCollector};
-use super::socket::{self, Datagram, SocketConfig, RecvBuffer};
+use super::socket::{self, Datagram, RecvBuffer, SocketConfig};
 use super::timestamps::TimestampConverter;
 use crate::clock;
-use crate::probe::limits::{PING_READ_BATCH_SIZE, MAX_PING_SEND_ATTEMPTS, MAX_PING_SOCKETS};
+use crate::probe::limits::{MAX_PING_SEND_ATTEMPTS, MAX_PING_SOCKETS, PING_READ_BATCH_SIZE};
 use nix::errno::Errno;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -111,7 +111,10 @@ impl PingSocket {
             nonce: u64::from_be_bytes(nonce),
             next_serial: AtomicU64::new(0),
             in_flight: Mutex::default(),
-            recv_state: Mutex::new(RecvState { buffer: RecvBuffer::new(), timestamps: TimestampConverter::new() }),
+            recv_state: Mutex::new(RecvState {
+                buffer: RecvBuffer::new(),
+                timestamps: TimestampConverter::new(),
+            }),
             drop_count: AtomicU32::new(0),
             broken: AtomicBool::new(false),
         })
@@ -145,7 +148,12 @@ impl PingSocket {
         let mut attempts_left = MAX_PING_SEND_ATTEMPTS;
         loop {
             attempts_left -= 1;
-            let request = InFlightRequest { destination, sent_at: clock::monotonic(), collector: Arc::clone(collector), index };
+            let request = InFlightRequest {
+                destination,
+                sent_at: clock::monotonic(),
+                collector: Arc::clone(collector),
+                index,
+            };
             lock(&self.in_flight).insert(token.serial, request);
             match self.socket.get_ref().send_to(packet, &address) {
                 Ok(_) => return Ok(token.serial),
@@ -205,7 +213,8 @@ impl PingSocket {
 
         if let Some((kind, code, sender)) = datagram.error {
             let error = IcmpError::new(self.version, kind, code);
-            let quoted = packet::parse_quoted_request(self.version, datagram.bytes, datagram.address);
+            let quoted =
+                packet::parse_quoted_request(self.version, datagram.bytes, datagram.address);
             if let (Some(error), Some(quoted)) = (error, quoted) {
                 self.handle_error(error, &quoted, sender);
             }
@@ -297,14 +306,22 @@ fn register(socket: Socket) -> io::Result<AsyncFd<Socket>> {
 }
 
 /// Returns the serial number of the latest request that matches an ICMP error without a token.
-fn find_by_sequence(in_flight: &BTreeMap<u64, InFlightRequest>, quoted: &QuotedRequest) -> Option<u64> {
+fn find_by_sequence(
+    in_flight: &BTreeMap<u64, InFlightRequest>,
+    quoted: &QuotedRequest,
+) -> Option<u64> {
     let min_serial = *in_flight.first_key_value()?.0;
     let max_serial = *in_flight.last_key_value()?.0;
     let sequence_period = u64::from(u16::MAX) + 1;
-    let candidate = max_serial - (max_serial.wrapping_sub(quoted.sequence.into()) % sequence_period).min(max_serial);
+    let candidate = max_serial
+        - (max_serial.wrapping_sub(quoted.sequence.into()) % sequence_period).min(max_serial);
     std::iter::successors(Some(candidate), |serial| serial.checked_sub(sequence_period))
         .take_while(|serial| *serial >= min_serial)
-        .find(|serial| in_flight.get(serial).is_some_and(|request| Some(request.destination) == quoted.destination))
+        .find(|serial| {
+            in_flight
+                .get(serial)
+                .is_some_and(|request| Some(request.destination) == quoted.destination)
+        })
 }
 
 /// Reads from a socket until it fails, after which the next check opens a new socket.
@@ -336,13 +353,24 @@ mod tests {
         let host_a: IpAddr = [192, 0, 2, 1].into();
         let host_b: IpAddr = [192, 0, 2, 2].into();
         let collector = Arc::new(ResponseCollector::new(1, clock::monotonic()));
-        let request_to =
-            |destination| InFlightRequest { destination, sent_at: clock::monotonic(), collector: Arc::clone(&collector), index: 0 };
+        let request_to = |destination| InFlightRequest {
+            destination,
+            sent_at: clock::monotonic(),
+            collector: Arc::clone(&collector),
+            index: 0,
+        };
         let sequence_period = 0x1_0000;
-        let in_flight: BTreeMap<u64, InFlightRequest> =
-            [(7, request_to(host_a)), (sequence_period + 7, request_to(host_b)), (sequence_period + 9, request_to(host_a))].into();
+        let in_flight: BTreeMap<u64, InFlightRequest> = [
+            (7, request_to(host_a)),
+            (sequence_period + 7, request_to(host_b)),
+            (sequence_period + 9, request_to(host_a)),
+        ]
+        .into();
         let find = |sequence, to| {
-            find_by_sequence(&in_flight, &QuotedRequest { id: 0, sequence, token: None, destination: Some(to) })
+            find_by_sequence(
+                &in_flight,
+                &QuotedRequest { id: 0, sequence, token: None, destination: Some(to) },
+            )
         };
 
         assert_eq!(find(7, host_b), Some(sequence_period + 7));
@@ -361,11 +389,22 @@ mod tests {
         let destination: IpAddr = [192, 0, 2, 1].into();
         let sent_at = clock::monotonic();
         let deadline = sent_at + Duration::from_secs(1);
-        for (serial, received_at, expected_pending) in [(1, deadline, 0), (2, deadline + Duration::from_millis(1), 1)] {
+        for (serial, received_at, expected_pending) in
+            [(1, deadline, 0), (2, deadline + Duration::from_millis(1), 1)]
+        {
             let collector = Arc::new(ResponseCollector::new(1, deadline));
-            let request = InFlightRequest { destination, sent_at, collector: Arc::clone(&collector), index: 0 };
+            let request = InFlightRequest {
+                destination,
+                sent_at,
+                collector: Arc::clone(&collector),
+                index: 0,
+            };
             lock(&socket.in_flight).insert(serial, request);
-            socket.handle_reply(Token { nonce: socket.nonce, serial }, Some(destination), Some(received_at));
+            socket.handle_reply(
+                Token { nonce: socket.nonce, serial },
+                Some(destination),
+                Some(received_at),
+            );
             assert_eq!(collector.pending_count(), expected_pending);
         }
     }

@@ -168,7 +168,11 @@ impl RecvBuffer {
     }
 
     /// Receives the next datagram, or the next error if `from_error_queue` is set.
-    pub(crate) fn receive(&mut self, socket: &Socket, from_error_queue: bool) -> Result<Datagram<'_>, Errno> {
+    pub(crate) fn receive(
+        &mut self,
+        socket: &Socket,
+        from_error_queue: bool,
+    ) -> Result<Datagram<'_>, Errno> {
         let fd: RawFd = socket.as_raw_fd();
         let mut flags = MsgFlags::MSG_DONTWAIT;
         flags.set(MsgFlags::MSG_ERRQUEUE, from_error_queue);
@@ -183,12 +187,22 @@ impl RecvBuffer {
                 ControlMessageOwned::ScmTimestampns(at) => timestamp = Some(Duration::from(at)),
                 ControlMessageOwned::RxqOvfl(count) => drop_count = Some(count),
                 ControlMessageOwned::Ipv4RecvErr(extended_error, sender) => {
-                    let sender = sender.map(|sender| Ipv4Addr::from(u32::from_be(sender.sin_addr.s_addr)).into());
-                    error = is_icmp_origin(&extended_error).then_some((extended_error.ee_type, extended_error.ee_code, sender));
+                    let sender = sender
+                        .map(|sender| Ipv4Addr::from(u32::from_be(sender.sin_addr.s_addr)).into());
+                    error = is_icmp_origin(&extended_error).then_some((
+                        extended_error.ee_type,
+                        extended_error.ee_code,
+                        sender,
+                    ));
                 }
                 ControlMessageOwned::Ipv6RecvErr(extended_error, sender) => {
-                    let sender = sender.map(|sender| Ipv6Addr::from(sender.sin6_addr.s6_addr).into());
-                    error = is_icmp_origin(&extended_error).then_some((extended_error.ee_type, extended_error.ee_code, sender));
+                    let sender =
+                        sender.map(|sender| Ipv6Addr::from(sender.sin6_addr.s6_addr).into());
+                    error = is_icmp_origin(&extended_error).then_some((
+                        extended_error.ee_type,
+                        extended_error.ee_code,
+                        sender,
+                    ));
                 }
                 _ => {}
             }

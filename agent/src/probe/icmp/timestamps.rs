@@ -57,7 +57,8 @@ mod tests {
     #[test]
     fn timestamp_converts_to_monotonic_time() {
         let start = clock::monotonic();
-        let converter = TimestampConverter::from_clocks((start, EPOCH)).advance_to((start + MS * 30, EPOCH + MS * 30));
+        let converter = TimestampConverter::from_clocks((start, EPOCH))
+            .advance_to((start + MS * 30, EPOCH + MS * 30));
         assert_eq!(converter.convert(Some(EPOCH + MS * 10)), Some(start + MS * 10));
         assert_eq!(converter.convert(Some(EPOCH + MS * 31)), Some(start + MS * 31));
         assert_eq!(converter.convert(None), None);

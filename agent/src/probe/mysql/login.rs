@@ -68,7 +68,11 @@ impl<'a> Login<'a> {
     /// Creates a login with a monitor's credentials.
     pub fn new(user: &'a str, options: &'a LoginOptions, greeting: Greeting) -> Self {
         // If the account uses a different plugin, the server will request a switch.
-        let plugin = if greeting.plugin == CACHING_SHA2_PLUGIN { CACHING_SHA2_PLUGIN } else { NATIVE_PLUGIN };
+        let plugin = if greeting.plugin == CACHING_SHA2_PLUGIN {
+            CACHING_SHA2_PLUGIN
+        } else {
+            NATIVE_PLUGIN
+        };
         Self {
             user,
             password: options.password.as_deref().unwrap_or_default().as_bytes(),
@@ -83,7 +87,15 @@ impl<'a> Login<'a> {
     pub fn anonymous(uses_tls: bool) -> Self {
         let plugin = NATIVE_PLUGIN.to_owned();
         let challenge = Vec::new();
-        Self { user: ANONYMOUS_USER, password: b"", database: "", uses_tls, plugin, challenge, rounds: 0 }
+        Self {
+            user: ANONYMOUS_USER,
+            password: b"",
+            database: "",
+            uses_tls,
+            plugin,
+            challenge,
+            rounds: 0,
+        }
     }
 
     /// Encodes the handshake response that starts the login.
@@ -92,7 +104,8 @@ impl<'a> Login<'a> {
         let length = [u8::try_from(auth_response.len()).unwrap_or(0)];
         let user = self.user.as_bytes();
         let database = self.database.as_bytes();
-        let parts = [user, &[0], &length, &auth_response, database, &[0], self.plugin.as_bytes(), &[0]];
+        let parts =
+            [user, &[0], &length, &auth_response, database, &[0], self.plugin.as_bytes(), &[0]];
         encode_packet(
             1 + u8::from(self.uses_tls),
             &[handshake_prefix(self.uses_tls), parts.concat()].concat(),
@@ -110,10 +123,14 @@ impl<'a> Login<'a> {
                 let (plugin, challenge) = split_at_nul(rest);
                 self.plugin = plugin;
                 self.challenge = challenge.to_vec();
-                return self.auth_response().map_or(LoginStep::Unsupported(self.plugin.clone()), LoginStep::Send);
+                return self
+                    .auth_response()
+                    .map_or(LoginStep::Unsupported(self.plugin.clone()), LoginStep::Send);
             }
             (CACHING_SHA2_PLUGIN, [AUTH_MORE_DATA, FAST_AUTH_SUCCESS]) => return LoginStep::Wait,
-            (CACHING_SHA2_PLUGIN, [AUTH_MORE_DATA, PERFORM_FULL_AUTH]) => Some(self.password_or_key_request(CACHING_SHA2_REQUEST_KEY)),
+            (CACHING_SHA2_PLUGIN, [AUTH_MORE_DATA, PERFORM_FULL_AUTH]) => {
+                Some(self.password_or_key_request(CACHING_SHA2_REQUEST_KEY))
+            }
             (CACHING_SHA2_PLUGIN | SHA256_PLUGIN, [AUTH_MORE_DATA, key @ ..]) => {
                 auth::encrypt_password(self.password, self.trimmed_challenge(), key)
             }
@@ -128,7 +145,9 @@ impl<'a> Login<'a> {
             ED25519_PLUGIN => Some(auth::sign_ed25519(self.password, &self.challenge)),
             NATIVE_PLUGIN | CACHING_SHA2_PLUGIN if self.password.is_empty() => Some(Vec::new()),
             NATIVE_PLUGIN => Some(auth::scramble_native(self.password, self.trimmed_challenge())),
-            CACHING_SHA2_PLUGIN => Some(auth::scramble_sha256(self.password, self.trimmed_challenge())),
+            CACHING_SHA2_PLUGIN => {
+                Some(auth::scramble_sha256(self.password, self.trimmed_challenge()))
+            }
             SHA256_PLUGIN => Some(self.password_or_key_request(SHA256_REQUEST_KEY)),
             _ => None,
         }
@@ -138,10 +157,10 @@ impl<'a> Login<'a> {
     /// the password can be encrypted.
     fn password_or_key_request(&self, key_request: u8) -> Vec<u8> {
         if self.uses_tls || self.password.is_empty() {
-[self.password, &[0]].concat()
-} else {
-vec![key_request]
-}
+            [self.password, &[0]].concat()
+        } else {
+            vec![key_request]
+        }
     }
 
     /// Returns the 20-byte challenge without its trailing NUL.
@@ -165,10 +184,16 @@ mod tests {
         let login = || Login::new("monitor", &options, Greeting::default());
         let unsupported = LoginStep::Unsupported("mysql_clear_password".to_owned());
         assert_eq!(login().handle_packet(b"\xfemysql_clear_password\0"), unsupported);
-        assert_eq!(login().handle_packet(b"\xfesha256_password\0challenge"), LoginStep::Send(vec![SHA256_REQUEST_KEY]));
+        assert_eq!(
+            login().handle_packet(b"\xfesha256_password\0challenge"),
+            LoginStep::Send(vec![SHA256_REQUEST_KEY])
+        );
         let mut sha2_login = login();
         sha2_login.handle_packet(b"\xfecaching_sha2_password\0challenge");
-        assert_eq!(sha2_login.handle_packet(&[AUTH_MORE_DATA, PERFORM_FULL_AUTH]), LoginStep::Send(vec![CACHING_SHA2_REQUEST_KEY]));
+        assert_eq!(
+            sha2_login.handle_packet(&[AUTH_MORE_DATA, PERFORM_FULL_AUTH]),
+            LoginStep::Send(vec![CACHING_SHA2_REQUEST_KEY])
+        );
         assert_eq!(sha2_login.handle_packet(b"\x01no key"), LoginStep::Failed);
     }
 }

@@ -4,8 +4,8 @@
 //! The MySQL probe uses this module to log in. Other probes use it to start TLS and to disconnect
 //! cleanly.
 
-mod login;
 mod auth;
+mod login;
 
 pub use login::{Login, LoginStep, tls_request};
 
@@ -86,8 +86,11 @@ mod tests {
 
     #[test]
     fn greeting_reports_tls_support() {
-        let greeting = |capabilities_high| [b"\x0a8.0.36\0\x01\0\0\0challeng\0\xff", &[capabilities_high][..]].concat();
-        let has_tls = |content: &[u8]| Greeting::parse(content).map(|greeting| greeting.supports_tls);
+        let greeting = |capabilities_high| {
+            [b"\x0a8.0.36\0\x01\0\0\0challeng\0\xff", &[capabilities_high][..]].concat()
+        };
+        let has_tls =
+            |content: &[u8]| Greeting::parse(content).map(|greeting| greeting.supports_tls);
         assert_eq!([has_tls(&greeting(0xf7)), has_tls(&greeting(0xff))], [Some(false), Some(true)]);
         let complete = greeting(0xff);
         assert!((0..complete.len()).all(|length| has_tls(&complete[..length]).is_none()));

@@ -23,7 +23,9 @@ pub async fn close_session(
 ) -> Result<(), Failure> {
     let closing = async {
         match protocol {
-            StartTls::Smtp | StartTls::Pop3 | StartTls::Ftp => conn.exchange_untimed(b"QUIT\r\n").await,
+            StartTls::Smtp | StartTls::Pop3 | StartTls::Ftp => {
+                conn.exchange_untimed(b"QUIT\r\n").await
+            }
             StartTls::Imap => conn.exchange_untimed(b"b LOGOUT\r\n").await,
             // Send an `UnbindRequest` (RFC 4511, section 4.3), which has no response.
             StartTls::Ldap => conn.exchange_untimed(&[0x30, 5, 2, 1, 2, 0x42, 0]).await,
@@ -66,7 +68,9 @@ pub async fn send_quit(
     conn: &mut Conversation<'_>,
     deadline: &Deadline<'_>,
 ) -> Result<(), Failure> {
-    let result = with_close_timeout(async { conn.exchange_untimed(message).await.map(drop) }, deadline).await;
+    let result =
+        with_close_timeout(async { conn.exchange_untimed(message).await.map(drop) }, deadline)
+            .await;
     conn.check_untimed_result(result)
 }
 

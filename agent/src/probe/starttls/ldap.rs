@@ -1,6 +1,6 @@
 //! LDAP's BER-encoded StartTLS extended operation (RFC 4511, section 4.14).
 
-use super::{read_at_least, ensure_no_trailing_data, negotiation_failure};
+use super::{ensure_no_trailing_data, negotiation_failure, read_at_least};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -21,7 +21,9 @@ pub(super) async fn negotiate(
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
     conn.send(REQUEST, deadline).await?;
-    let invalid_response = |conn: &Conversation<'_>| negotiation_failure(conn, "did not answer as an LDAP server does");
+    let invalid_response = |conn: &Conversation<'_>| {
+        negotiation_failure(conn, "did not answer as an LDAP server does")
+    };
     let (header_len, content_len) = loop {
         match parse_length(conn.response(), SEQUENCE) {
             BerLength::Known { header_len, content_len } => break (header_len, content_len),
@@ -34,7 +36,9 @@ pub(super) async fn negotiate(
     read_at_least(total_len, conn, deadline).await?;
     match result_code(&conn.response()[header_len..total_len]) {
         Some(0) => ensure_no_trailing_data(total_len, conn),
-        Some(code) => Err(negotiation_failure(conn, &format!("refused StartTLS (LDAP result {code})"))),
+        Some(code) => {
+            Err(negotiation_failure(conn, &format!("refused StartTLS (LDAP result {code})")))
+        }
         None => Err(invalid_response(conn)),
     }
 }
@@ -58,7 +62,9 @@ fn parse_length(bytes: &[u8], tag: u8) -> BerLength {
         [] => BerLength::Incomplete,
         [first, ..] if *first != tag => BerLength::Invalid,
         [_] => BerLength::Incomplete,
-        [_, short_form, ..] if *short_form < 0x80 => BerLength::Known { header_len: 2, content_len: usize::from(*short_form) },
+        [_, short_form, ..] if *short_form < 0x80 => {
+            BerLength::Known { header_len: 2, content_len: usize::from(*short_form) }
+        }
         [_, long_form, rest @ ..] => {
             let count = usize::from(*long_form & 0x7f);
             if count == 0 || count > MAX_HEADER_BYTES - 2 {
@@ -74,7 +80,9 @@ fn parse_length(bytes: &[u8], tag: u8) -> BerLength {
 /// Extracts the result code from the content of a response.
 fn result_code(content: &[u8]) -> Option<u8> {
     let response = content.strip_prefix(MESSAGE_ID)?;
-    let BerLength::Known { header_len, .. } = parse_length(response, EXTENDED_RESPONSE) else { return None };
+    let BerLength::Known { header_len, .. } = parse_length(response, EXTENDED_RESPONSE) else {
+        return None;
+    };
     response[header_len..].strip_prefix(RESULT_CODE)?.first().copied()
 }
 
@@ -96,7 +104,10 @@ mod tests {
         let long = b"\x02\x01\x01\x78\x84\x00\x00\x00\x07\x0a\x01\x35\x04\x00\x04\x00";
         assert_eq!(result_code(short), Some(0));
         assert_eq!(result_code(long), Some(0x35));
-        assert_eq!(parse_length(b"\x30\x82\x01\x02", SEQUENCE), BerLength::Known { header_len: 4, content_len: 258 });
+        assert_eq!(
+            parse_length(b"\x30\x82\x01\x02", SEQUENCE),
+            BerLength::Known { header_len: 4, content_len: 258 }
+        );
         for bytes in [&b""[..], b"\x30", b"\x30\x82\x01"] {
             assert_eq!(parse_length(bytes, SEQUENCE), BerLength::Incomplete);
         }

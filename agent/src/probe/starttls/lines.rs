@@ -123,25 +123,30 @@ fn parse_response(expected: ExpectedResponse, received: &[u8]) -> Option<Respons
     for line in received.split_inclusive(|byte| *byte == b'\n') {
         if line.last() != Some(&b'\n') {
             // Reject an overlong line immediately instead of waiting for its terminator.
-            return (line.len() > limits::MAX_LINE_BYTES).then(|| ResponseStatus::Rejected(String::new()));
+            return (line.len() > limits::MAX_LINE_BYTES)
+                .then(|| ResponseStatus::Rejected(String::new()));
         }
 
         consumed += line.len();
         let accept = || Some(ResponseStatus::Accepted(consumed));
         match expected {
-            ExpectedResponse::Line(prefix) if line.starts_with(prefix.as_bytes()) => return accept(),
+            ExpectedResponse::Line(prefix) if line.starts_with(prefix.as_bytes()) => {
+                return accept();
+            }
             ExpectedResponse::Line(_) => return Some(ResponseStatus::Rejected(String::new())),
             ExpectedResponse::Tagged(tag, success_prefix) if line.starts_with(tag.as_bytes()) => {
                 return if line.starts_with(success_prefix.as_bytes()) {
-accept()
-} else {
-Some(ResponseStatus::Rejected(String::new()))
-};
+                    accept()
+                } else {
+                    Some(ResponseStatus::Rejected(String::new()))
+                };
             }
             ExpectedResponse::Tagged(..) => {}
             ExpectedResponse::Code(code) => match (multiline_code, line) {
                 (Some(opening_code), line) if !is_final_line(opening_code, line) => {}
-                (None, [a, b, c, b'-', ..]) if [a, b, c].iter().all(|digit| digit.is_ascii_digit()) => {
+                (None, [a, b, c, b'-', ..])
+                    if [a, b, c].iter().all(|digit| digit.is_ascii_digit()) =>
+                {
                     multiline_code = Some(&line[..3]);
                 }
                 (_, line) if line.starts_with(code.as_bytes()) => return accept(),

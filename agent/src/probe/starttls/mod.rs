@@ -7,8 +7,8 @@
 //! To support a line-based protocol, add a script to `lines.rs`. For other protocols, add a module
 //! with a `negotiate` function and a match arm below. `close.rs` closes connections cleanly.
 
-mod ldap;
 mod close;
+mod ldap;
 mod lines;
 mod mysql;
 mod postgres;
@@ -17,9 +17,9 @@ use super::conversation::Conversation;
 use super::deadline::Deadline;
 use super::failure::Failure;
 use super::tcp::TlsParams;
+pub use close::{close_mysql, close_mysql_after_greeting, close_session, send_quit};
 use hyperverge_protocol::monitor::StartTls;
 use hyperverge_protocol::outcome::{Observation, Reason};
-pub use close::{close_session, close_mysql_after_greeting, close_mysql, send_quit};
 
 /// Upgrades the connection to TLS, negotiating STARTTLS first if `protocol` is set.
 pub(super) async fn upgrade(
@@ -83,7 +83,10 @@ async fn read_at_least(
 /// Returns an error if the response is longer than `count` bytes.
 fn ensure_no_trailing_data(count: usize, conn: &Conversation<'_>) -> Result<(), Failure> {
     if conn.response().len() > count {
-        return Err(negotiation_failure(conn, "went on in the clear after it had agreed to begin TLS"));
+        return Err(negotiation_failure(
+            conn,
+            "went on in the clear after it had agreed to begin TLS",
+        ));
     }
     Ok(())
 }

@@ -1,13 +1,15 @@
 //! TLS negotiation for MySQL and MariaDB, in which the client replies to the server's greeting with
 //! a TLS request.
 
-use super::{read_at_least, ensure_no_trailing_data, close_mysql_after_greeting, negotiation_failure};
+use super::{
+    close_mysql_after_greeting, ensure_no_trailing_data, negotiation_failure, read_at_least,
+};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
 use crate::probe::mysql::{
-    ERROR, Greeting, HEADER_BYTES, Login, Packet, QUIT, LoginStep, encode_packet, tls_request,
+    ERROR, Greeting, HEADER_BYTES, Login, LoginStep, Packet, QUIT, encode_packet, tls_request,
 };
 use std::io;
 
@@ -24,7 +26,8 @@ pub(super) async fn log_in_and_quit(conn: &mut Conversation<'_>, uses_tls: bool)
             LoginStep::LoggedIn => return conn.exchange_untimed(QUIT).await.map(drop),
             LoginStep::Wait | LoginStep::Failed => break,
         };
-        response = conn.exchange_untimed(&encode_packet(sequence_id.wrapping_add(1), &reply)).await?;
+        response =
+            conn.exchange_untimed(&encode_packet(sequence_id.wrapping_add(1), &reply)).await?;
     }
     Ok(())
 }
@@ -34,15 +37,20 @@ pub(super) async fn negotiate(
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
     read_at_least(HEADER_BYTES, conn, deadline).await?;
-    let length = Packet::payload_len(conn.response()).filter(|length| *length <= limits::MAX_LINE_BYTES);
-    let packet_len = HEADER_BYTES + length.ok_or_else(|| negotiation_failure(conn, INVALID_GREETING))?;
+    let length =
+        Packet::payload_len(conn.response()).filter(|length| *length <= limits::MAX_LINE_BYTES);
+    let packet_len =
+        HEADER_BYTES + length.ok_or_else(|| negotiation_failure(conn, INVALID_GREETING))?;
     read_at_least(packet_len, conn, deadline).await?;
 
     let payload = &conn.response()[HEADER_BYTES..packet_len];
     if payload.first() == Some(&ERROR) {
         return Err(negotiation_failure(conn, "greeted with an error"));
     }
-    if !Greeting::parse(payload).ok_or_else(|| negotiation_failure(conn, INVALID_GREETING))?.supports_tls {
+    if !Greeting::parse(payload)
+        .ok_or_else(|| negotiation_failure(conn, INVALID_GREETING))?
+        .supports_tls
+    {
         close_mysql_after_greeting(conn, false, deadline).await;
         return Err(negotiation_failure(conn, "is a MySQL server without TLS"));
     }

@@ -2,7 +2,7 @@
 //! responds with one byte. See "SSL Session Encryption" in PostgreSQL's "Frontend/Backend Protocol"
 //! documentation.
 
-use super::{read_at_least, ensure_no_trailing_data, negotiation_failure};
+use super::{ensure_no_trailing_data, negotiation_failure, read_at_least};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;

@@ -6,7 +6,7 @@
 mod session;
 mod steps;
 
-use super::{CheckId, ProbeOutput, Probe, ProbeContext};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use crate::probe::failure::Failure;
 use hyperverge_protocol::monitor::MonitorSpec;
 pub use session::Session;

@@ -9,8 +9,8 @@ use crate::probe::failure::Failure;
 use crate::probe::route::Route;
 use crate::probe::starttls;
 use crate::probe::tls::TlsClient;
-use crate::probe::{ProbeOutput, ProbeContext};
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use crate::probe::{ProbeContext, ProbeOutput};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{MonitorSpec, StartTls, Step};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -79,7 +79,9 @@ impl Session {
 
     /// Runs one check, subject to the monitor's timeout.
     pub async fn run(&self, context: &ProbeContext) -> ProbeOutput {
-        timed!(self.timeout, |deadline, observation| self.check(context, &mut deadline, &mut observation).await)
+        timed!(self.timeout, |deadline, observation| self
+            .check(context, &mut deadline, &mut observation)
+            .await)
     }
 
     async fn check(
@@ -112,7 +114,9 @@ impl Session {
         observation: &mut Observation,
     ) -> Result<(), Failure> {
         match (self.tls_mode, &self.tls) {
-            (TlsMode::Tls, Some(tls)) => starttls::upgrade(None, tls, conn, deadline, observation).await?,
+            (TlsMode::Tls, Some(tls)) => {
+                starttls::upgrade(None, tls, conn, deadline, observation).await?
+            }
             (TlsMode::StartTls(protocol), Some(tls)) => {
                 starttls::upgrade(Some(protocol), tls, conn, deadline, observation).await?;
             }
@@ -123,7 +127,9 @@ impl Session {
         // Close the session cleanly, unless the monitor has steps and is responsible for doing so.
         match self.tls_mode {
             _ if !self.steps.is_empty() => {}
-            TlsMode::StartTls(protocol) => starttls::close_session(protocol, conn, deadline).await?,
+            TlsMode::StartTls(protocol) => {
+                starttls::close_session(protocol, conn, deadline).await?
+            }
             TlsMode::Plain if self.target.port == MYSQL_PORT => {
                 starttls::close_mysql(conn, deadline).await;
             }

@@ -46,7 +46,8 @@ impl Steps {
                     expect(Matcher::Bytes(Finder::new(&decode_hex(digits)?).into_owned()))
                 }
                 Step::ExpectRegex(source) => {
-                    let pattern = Pattern::parse(source).map_err(|rule| step_error(rule.to_string()));
+                    let pattern =
+                        Pattern::parse(source).map_err(|rule| step_error(rule.to_string()));
                     expect(Matcher::Pattern(pattern?))
                 }
                 Step::Starttls => Action::StartTls,
@@ -75,7 +76,8 @@ impl Steps {
                     read_until_match(index, matcher, conn, &mut throttle, deadline).await?;
                 }
                 (Action::StartTls, Some(tls)) => {
-                    conn.start_tls(&tls.client.new_handshake(&tls.name), deadline, observation).await?;
+                    conn.start_tls(&tls.client.new_handshake(&tls.name), deadline, observation)
+                        .await?;
                 }
                 (Action::StartTls, None) => {}
             }
@@ -126,8 +128,13 @@ async fn read_until_match(
         }
 
         let read_result = conn.recv_or_eof(deadline).await;
-        let needs_final_search = !matches!(read_result, Ok(true)) && throttle.searched_len < conn.response().len();
-        if needs_final_search && matcher.is_match(conn.response()).ok_or_else(|| search_limit_failure(step_index, conn))? {
+        let needs_final_search =
+            !matches!(read_result, Ok(true)) && throttle.searched_len < conn.response().len();
+        if needs_final_search
+            && matcher
+                .is_match(conn.response())
+                .ok_or_else(|| search_limit_failure(step_index, conn))?
+        {
             return Ok(());
         }
 
@@ -135,7 +142,9 @@ async fn read_until_match(
             Ok(true) => {}
             // The server closed the connection cleanly, so the response is complete and doesn't
             // match.
-            Ok(false) if !conn.response().is_empty() => return Err(mismatch_failure(step_index, "closed", conn)),
+            Ok(false) if !conn.response().is_empty() => {
+                return Err(mismatch_failure(step_index, "closed", conn));
+            }
             Ok(false) => return Err(conn.unexpected_eof()),
             // Report a complete but unexpected response as a mismatch rather than a timeout.
             Err(failure) if is_timeout(&failure) && matcher.looks_complete(conn.response()) => {
@@ -155,8 +164,9 @@ fn is_timeout(failure: &Failure) -> bool {
 fn mismatch_failure(step_index: usize, action: &str, conn: &Conversation<'_>) -> Failure {
     let display_name = conn.display_name();
     let count = conn.response().len();
-    let message =
-        format!("{display_name} {action} after {count} bytes that are not what tcp.steps[{step_index}] expects");
+    let message = format!(
+        "{display_name} {action} after {count} bytes that are not what tcp.steps[{step_index}] expects"
+    );
     Failure::target(Reason::Response, message)
 }
 

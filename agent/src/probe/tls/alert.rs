@@ -61,7 +61,12 @@ pub(super) fn classify_quic_alert(
     offered_alpn: &[Vec<u8>],
 ) -> Failure {
     match alert {
-        Some(alert) => classify_tls_error(display_name, &Error::AlertReceived(Alert::from(alert)), recorder, offered_alpn),
+        Some(alert) => classify_tls_error(
+            display_name,
+            &Error::AlertReceived(Alert::from(alert)),
+            recorder,
+            offered_alpn,
+        ),
         None => target_failure(display_name, Reason::TlsHandshake, "failed the TLS handshake"),
     }
 }
@@ -91,7 +96,12 @@ fn closed_failure(display_name: &str, error: &io::Error, recorder: &HandshakeRec
     target_failure(display_name, Reason::TlsReset, &format!("{action} the connection {stage}"))
 }
 
-fn classify_tls_error(display_name: &str, error: &Error, recorder: &HandshakeRecorder, offered_alpn: &[Vec<u8>]) -> Failure {
+fn classify_tls_error(
+    display_name: &str,
+    error: &Error,
+    recorder: &HandshakeRecorder,
+    offered_alpn: &[Vec<u8>],
+) -> Failure {
     use PeerIncompatible as P;
     let failure = |reason, description: &str| target_failure(display_name, reason, description);
     match error {
@@ -122,12 +132,14 @@ fn classify_tls_error(display_name: &str, error: &Error, recorder: &HandshakeRec
         | Error::AlertReceived(Alert::InsufficientSecurity) => {
             failure(Reason::TlsWeak, "offers only ciphers or groups that are not accepted")
         }
-        Error::AlertReceived(Alert::HandshakeFailure) if !recorder.has_server_certificate() => failure(
-            Reason::TlsWeak,
-            "found no cipher, group or signature that both sides accept: this agent does not have it \
+        Error::AlertReceived(Alert::HandshakeFailure) if !recorder.has_server_certificate() => {
+            failure(
+                Reason::TlsWeak,
+                "found no cipher, group or signature that both sides accept: this agent does not have it \
              (keys of RSA-PSS, Brainpool and Ed448, or X25519MLKEM768 alone), or what it offers is \
              too old, or it has no certificate for this name",
-        ),
+            )
+        }
         Error::AlertReceived(Alert::UnrecognisedName) => {
             failure(Reason::TlsWrongHost, "says that it does not serve this name")
         }

@@ -136,8 +136,8 @@ mod tests {
         let (head, tail) = other.split_at(10);
         let head = CertificateDer::from(head);
         let tail = CertificateDer::from(tail);
-        let entry =
-            CacheEntry::new(&leaf, std::slice::from_ref(&other), info.clone()).expect("small enough");
+        let entry = CacheEntry::new(&leaf, std::slice::from_ref(&other), info.clone())
+            .expect("small enough");
         assert!(!entry.matches(&leaf, &[head, tail]));
 
         let oversized_chain = vec![leaf.clone(); limits::MAX_CACHED_CHAIN_BYTES / leaf.len() + 1];

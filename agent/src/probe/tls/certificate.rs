@@ -48,9 +48,7 @@ pub(super) fn tbs_bytes(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
 }
 
 /// Returns a copy of a CA certificate with its CA flag cleared, which invalidates the signature.
-pub(super) fn clear_ca_flag(
-    certificate: &CertificateDer<'_>,
-) -> Option<CertificateDer<'static>> {
+pub(super) fn clear_ca_flag(certificate: &CertificateDer<'_>) -> Option<CertificateDer<'static>> {
     let parsed = parse(certificate)?;
     let value = find_extension(&parsed, &OID_X509_EXT_BASIC_CONSTRAINTS)?;
     // `BasicConstraints` is a sequence whose first element is the `cA` boolean.
@@ -69,7 +67,10 @@ pub(super) fn lacks_server_auth(certificate: &X509Certificate<'_>) -> bool {
 }
 
 fn find_extension<'a>(certificate: &X509Certificate<'a>, oid: &Oid<'_>) -> Option<&'a [u8]> {
-    certificate.iter_extensions().find(|extension| extension.oid == *oid).map(|extension| extension.value)
+    certificate
+        .iter_extensions()
+        .find(|extension| extension.oid == *oid)
+        .map(|extension| extension.value)
 }
 
 /// Returns the certificate's DER-encoded subject.
@@ -118,7 +119,10 @@ pub(super) fn sanitise_name(text: &str) -> String {
 /// Describes a weak key or signature, as a phrase such as "is signed with SHA-1".
 ///
 /// The signature is ignored if `is_root` is set, because a root is trusted by its key.
-pub(super) fn describe_weakness(certificate: &X509Certificate<'_>, is_root: bool) -> Option<String> {
+pub(super) fn describe_weakness(
+    certificate: &X509Certificate<'_>,
+    is_root: bool,
+) -> Option<String> {
     if let Ok(PublicKey::RSA(key)) = certificate.public_key().parsed() {
         let bits = bit_length(key.modulus);
         if bits < MIN_RSA_BITS {

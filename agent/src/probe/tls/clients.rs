@@ -5,11 +5,11 @@
 //! and a private key is freed when its monitor is removed.
 
 use super::algorithms;
+use super::cache::ChainCache;
 use super::groups;
 use super::handshake::Handshake;
 use super::options::{self, TlsOptionsError};
-use super::cache::ChainCache;
-use super::verifier::{VerificationPolicy, TrustStore};
+use super::verifier::{TrustStore, VerificationPolicy};
 use crate::control_time::ControlTime;
 use crate::probe::limits;
 use hyperverge_protocol::monitor::TlsOptions;
@@ -90,7 +90,8 @@ impl TlsClients {
         verify: bool,
         protocols: &[&str],
     ) -> Result<TlsClient, TlsOptionsError> {
-        let server_name = options.server_name.as_deref().map(options::parse_server_name).transpose()?;
+        let server_name =
+            options.server_name.as_deref().map(options::parse_server_name).transpose()?;
         let key = cache_key(&(
             verify,
             &options.ca,
@@ -111,8 +112,13 @@ impl TlsClients {
             None => Arc::clone(&self.default_trust),
             Some(pem) => self.custom_trust(&mut caches.custom_cas, pem)?,
         };
-        let policy = Arc::new(VerificationPolicy::new(trust, options::parse_pins(&options.pins)?, &self.chain_cache));
-        let config = options::build_config((&self.provider, &self.time), options, &policy, protocols)?;
+        let policy = Arc::new(VerificationPolicy::new(
+            trust,
+            options::parse_pins(&options.pins)?,
+            &self.chain_cache,
+        ));
+        let config =
+            options::build_config((&self.provider, &self.time), options, &policy, protocols)?;
         let shared = Arc::new(SharedConfig { config, policy });
         caches.clients.insert(key, &shared);
         Ok(TlsClient { shared, server_name })
@@ -210,11 +216,15 @@ mod tests {
             clients.client(options, verify, protocols).expect("a client")
         };
         let defaults = TlsOptions::default();
-        let with_server_name = TlsOptions { server_name: Some("a.test".to_owned()), ..defaults.clone() };
+        let with_server_name =
+            TlsOptions { server_name: Some("a.test".to_owned()), ..defaults.clone() };
         let base = client_for(&defaults, true, alpn::HTTP_1);
         let shares_config = |other: &TlsClient| Arc::ptr_eq(&base.shared, &other.shared);
         assert!(shares_config(&client_for(&defaults, true, alpn::HTTP_1)));
-        assert!(shares_config(&client_for(&with_server_name, true, alpn::HTTP_1)), "the name is not in the configuration");
+        assert!(
+            shares_config(&client_for(&with_server_name, true, alpn::HTTP_1)),
+            "the name is not in the configuration"
+        );
         assert!(!shares_config(&client_for(&defaults, false, alpn::HTTP_1)));
         assert!(!shares_config(&client_for(&defaults, true, alpn::HTTP_2)));
         assert!(!shares_config(&client_for(&options_with_pin(1), true, alpn::HTTP_1)));
@@ -229,7 +239,9 @@ mod tests {
         assert!(clients.lock().clients.entries.len() <= limits::TLS_CACHE_SWEEP_THRESHOLD);
 
         let live_clients: Vec<_> = (0..limits::TLS_CACHE_SWEEP_THRESHOLD * 3)
-            .map(|number| clients.client(&options_with_pin(number), true, alpn::NONE).expect("a client"))
+            .map(|number| {
+                clients.client(&options_with_pin(number), true, alpn::NONE).expect("a client")
+            })
             .collect();
         let cached = clients.client(&options_with_pin(0), true, alpn::NONE).expect("a client");
         assert!(Arc::ptr_eq(&cached.shared, &live_clients[0].shared));

@@ -52,10 +52,14 @@ impl ChainInfo {
             subject: certificate::subject(parsed),
             issuer: certificate::format_name(parsed.issuer()),
         };
-        set_chain_expiry(&mut facts, chain.first_to_expire().map(Expiry::from_certificate).as_ref());
+        set_chain_expiry(
+            &mut facts,
+            chain.first_to_expire().map(Expiry::from_certificate).as_ref(),
+        );
 
         let certificates = intermediates.iter().take(limits::MAX_CHAIN_CERTIFICATES);
-        let expiries = certificates.map(|der| certificate::parse(der).as_ref().map(Expiry::from_certificate));
+        let expiries =
+            certificates.map(|der| certificate::parse(der).as_ref().map(Expiry::from_certificate));
         Some(Self { facts, intermediates: expiries.collect() })
     }
 
@@ -159,7 +163,10 @@ mod tests {
         let leaf = params.signed_by(&key, &valid).expect("a certificate");
         let chain_expiry = |intermediates: &[&CertificateDer<'static>]| {
             let intermediates: Vec<_> = intermediates.iter().map(|der| (*der).clone()).collect();
-            ChainInfo::parse(leaf.der(), &intermediates).expect("certificates").facts(None).chain_expires_s
+            ChainInfo::parse(leaf.der(), &intermediates)
+                .expect("certificates")
+                .facts(None)
+                .chain_expires_s
         };
 
         let valid = valid.der();
@@ -191,7 +198,10 @@ mod tests {
         ] {
             record_facts(&mut observation, facts);
             assert_eq!(observation.certificate_expires_s, Some(leaf));
-            assert_eq!(observation.details_mut().tls.as_ref().map(|tls| tls.chain_expires_s), Some(chain));
+            assert_eq!(
+                observation.details_mut().tls.as_ref().map(|tls| tls.chain_expires_s),
+                Some(chain)
+            );
         }
     }
 }

@@ -3,8 +3,8 @@
 use super::alert;
 use super::clients::SharedConfig;
 use super::facts;
+use super::recorder::{HandshakeRecorder, RecordingCertResolver};
 use super::verifier::Verifier;
-use super::recorder::{RecordingCertResolver, HandshakeRecorder};
 use crate::probe::failure::Failure;
 use hyperverge_protocol::outcome::TlsFacts;
 use rustls::client::ClientConfig;
@@ -44,7 +44,8 @@ impl Handshake {
         let mut config = shared.config.clone();
         let verifier = Verifier::new(&shared.policy, &recorder);
         config.dangerous().set_certificate_verifier(Arc::new(verifier));
-        let cert_resolver = RecordingCertResolver::new(&config.client_auth_cert_resolver, &recorder);
+        let cert_resolver =
+            RecordingCertResolver::new(&config.client_auth_cert_resolver, &recorder);
         config.client_auth_cert_resolver = Arc::new(cert_resolver);
         Self { config: Arc::new(config), server_name, recorder }
     }
@@ -112,7 +113,12 @@ impl Handshake {
         if let Some(rejection) = self.take_rejection(display_name) {
             return rejection;
         }
-        alert::classify_handshake_error(display_name, error, &self.recorder, &self.config.alpn_protocols)
+        alert::classify_handshake_error(
+            display_name,
+            error,
+            &self.recorder,
+            &self.config.alpn_protocols,
+        )
     }
 
     /// Converts a failed QUIC handshake to a check failure. QUIC encodes a TLS `alert` as error

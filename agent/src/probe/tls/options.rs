@@ -1,7 +1,7 @@
 //! Builds a rustls client configuration from a monitor's `tls` section.
 
-use super::verifier::{VerificationPolicy, Verifier};
 use super::recorder::HandshakeRecorder;
+use super::verifier::{VerificationPolicy, Verifier};
 use crate::control_time::ControlTime;
 use crate::probe::endpoint;
 use hyperverge_protocol::egress::parse_endpoint;
@@ -79,11 +79,14 @@ pub(super) fn build_config(
     let mut config = match (&options.certificate, &options.key) {
         (None, None) => builder.with_no_client_auth(),
         (Some(certificate), Some(key)) => {
-            let chain = parse_certificates(certificate.as_bytes()).ok_or(TlsOptionsError::InvalidCertificate)?;
-            let key =
-                PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| TlsOptionsError::InvalidKey)?;
-            let key =
-                provider.key_provider.load_private_key(key).map_err(|_| TlsOptionsError::InvalidKey)?;
+            let chain = parse_certificates(certificate.as_bytes())
+                .ok_or(TlsOptionsError::InvalidCertificate)?;
+            let key = PrivateKeyDer::from_pem_slice(key.as_bytes())
+                .map_err(|_| TlsOptionsError::InvalidKey)?;
+            let key = provider
+                .key_provider
+                .load_private_key(key)
+                .map_err(|_| TlsOptionsError::InvalidKey)?;
             let identity = CertifiedKey::new(chain, key);
             // rustls can't parse X.509 v1 certificates, but servers accept them, so check with a
             // more lenient parser.
@@ -150,7 +153,10 @@ mod tests {
             (TlsOptions { ca: invalid_pem.clone(), ..defaults() }, TlsOptionsError::InvalidCa),
             (TlsOptions { ca: key.clone(), ..defaults() }, TlsOptionsError::InvalidCa),
             (TlsOptions { key: key.clone(), ..defaults() }, TlsOptionsError::IncompleteKeyPair),
-            (TlsOptions { certificate: certificate.clone(), ..defaults() }, TlsOptionsError::IncompleteKeyPair),
+            (
+                TlsOptions { certificate: certificate.clone(), ..defaults() },
+                TlsOptionsError::IncompleteKeyPair,
+            ),
             (
                 TlsOptions { certificate: invalid_pem.clone(), key: key.clone(), ..defaults() },
                 TlsOptionsError::InvalidCertificate,

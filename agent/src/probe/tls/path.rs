@@ -40,7 +40,8 @@ impl PathBuilder<'_> {
             None,
             None,
         )?;
-        let index_of = |cert: &Cert<'_>| self.intermediates.iter().position(|der| *der == cert.der());
+        let index_of =
+            |cert: &Cert<'_>| self.intermediates.iter().position(|der| *der == cert.der());
         Ok(path.intermediate_certificates().filter_map(index_of).collect())
     }
 
@@ -56,10 +57,16 @@ impl PathBuilder<'_> {
         let verifiers: Vec<SubstitutingVerifier<'_>> = self
             .algorithms
             .iter()
-            .map(|inner| SubstitutingVerifier { inner: *inner, modified: &modified, original: &original })
+            .map(|inner| SubstitutingVerifier {
+                inner: *inner,
+                modified: &modified,
+                original: &original,
+            })
             .collect();
-        let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
-            verifiers.iter().map(|verifier| verifier as &dyn SignatureVerificationAlgorithm).collect();
+        let algorithms: Vec<&dyn SignatureVerificationAlgorithm> = verifiers
+            .iter()
+            .map(|verifier| verifier as &dyn SignatureVerificationAlgorithm)
+            .collect();
         PathBuilder { algorithms: &algorithms, ..*self }.verify(&EndEntityCert::try_from(&copy)?)
     }
 }

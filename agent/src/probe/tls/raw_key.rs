@@ -46,7 +46,9 @@ pub(super) fn verify_tls13_signature(
     verify_tls13_signature_with_raw_key(message, &extract_public_key(leaf)?, dss, algorithms)
 }
 
-fn extract_public_key(leaf: &CertificateDer<'_>) -> Result<SubjectPublicKeyInfoDer<'static>, CertificateError> {
+fn extract_public_key(
+    leaf: &CertificateDer<'_>,
+) -> Result<SubjectPublicKeyInfoDer<'static>, CertificateError> {
     let parsed = certificate::parse(leaf).ok_or(CertificateError::BadEncoding)?;
     Ok(SubjectPublicKeyInfoDer::from(parsed.public_key().raw.to_vec()))
 }

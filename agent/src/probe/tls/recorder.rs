@@ -79,7 +79,10 @@ pub(super) struct RecordingCertResolver {
 }
 
 impl RecordingCertResolver {
-    pub(super) fn new(inner: &Arc<dyn ResolvesClientCert>, recorder: &Arc<HandshakeRecorder>) -> Self {
+    pub(super) fn new(
+        inner: &Arc<dyn ResolvesClientCert>,
+        recorder: &Arc<HandshakeRecorder>,
+    ) -> Self {
         Self { inner: Arc::clone(inner), recorder: Arc::clone(recorder) }
     }
 }

@@ -53,11 +53,17 @@ impl CertRejection {
 
     /// Creates the rejection for an invalid handshake signature. `is_private_ca` indicates that a
     /// private CA signed the chain.
-    pub(super) fn from_signature_error(leaf: &CertificateDer<'_>, error: &E, is_private_ca: bool) -> Self {
+    pub(super) fn from_signature_error(
+        leaf: &CertificateDer<'_>,
+        error: &E,
+        is_private_ca: bool,
+    ) -> Self {
         let weak_key = certificate::parse(leaf).and_then(|leaf| describe_weakness(&leaf, true));
         match (weak_key, error) {
             (Some(description), _) => Self::new(Reason::TlsWeak, description),
-            (None, error) if is_unsupported_algorithm(error) => Self::unsupported_algorithm(is_private_ca),
+            (None, error) if is_unsupported_algorithm(error) => {
+                Self::unsupported_algorithm(is_private_ca)
+            }
             (None, _) => Self::new(
                 Reason::TlsHandshake,
                 "does not belong to the key that the server signed the handshake with",
@@ -78,11 +84,14 @@ impl CertRejection {
         let now_secs = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
         match error {
             E::Expired | E::ExpiredContext { .. } => {
-                let issuer = chain.find_non_leaf_subject(|cert| cert.validity().not_after.timestamp() < now_secs);
+                let issuer = chain
+                    .find_non_leaf_subject(|cert| cert.validity().not_after.timestamp() < now_secs);
                 Self::new(Reason::TlsExpired, describe_problem(issuer, "has expired"))
             }
             E::NotValidYet | E::NotValidYetContext { .. } => {
-                let issuer = chain.find_non_leaf_subject(|cert| cert.validity().not_before.timestamp() > now_secs);
+                let issuer = chain.find_non_leaf_subject(|cert| {
+                    cert.validity().not_before.timestamp() > now_secs
+                });
                 Self::new(Reason::TlsNotYetValid, describe_problem(issuer, "is not valid yet"))
             }
             E::NotValidForName => Self::new(Reason::TlsWrongHost, "is for another host"),
@@ -108,8 +117,13 @@ impl CertRejection {
                 Self::new(Reason::TlsHandshake, describe_problem(issuer, description))
             }
             E::BadEncoding => chain.explain_violation(&W::BadDer),
-            E::UnhandledCriticalExtension => chain.explain_violation(&W::UnsupportedCriticalExtension),
-            E::Other(inner) => inner.0.downcast_ref().map_or_else(generic_rejection, |inner| chain.explain_violation(inner)),
+            E::UnhandledCriticalExtension => {
+                chain.explain_violation(&W::UnsupportedCriticalExtension)
+            }
+            E::Other(inner) => inner
+                .0
+                .downcast_ref()
+                .map_or_else(generic_rejection, |inner| chain.explain_violation(inner)),
             _ => generic_rejection(),
         }
     }
@@ -118,7 +132,9 @@ impl CertRejection {
         let message = format!("the certificate of {display_name} {}", self.description);
         match self.kind {
             RejectionKind::TargetFailure(reason) => Failure::target(reason, message),
-            RejectionKind::UnsupportedAlgorithm => Failure::unsupported(Reason::UnsupportedKind, message),
+            RejectionKind::UnsupportedAlgorithm => {
+                Failure::unsupported(Reason::UnsupportedKind, message)
+            }
         }
     }
 }
@@ -180,7 +196,10 @@ impl<'a> Chain<'a> {
 
     /// Returns the subject of the first certificate that matches `predicate`, or `None` if that is
     /// the leaf or nothing matches.
-    fn find_non_leaf_subject(&self, predicate: impl Fn(&X509Certificate<'_>) -> bool) -> Option<String> {
+    fn find_non_leaf_subject(
+        &self,
+        predicate: impl Fn(&X509Certificate<'_>) -> bool,
+    ) -> Option<String> {
         let index = self.0.iter().position(predicate).filter(|index| *index > 0)?;
         Some(certificate::subject(&self.0[index]))
     }
@@ -201,11 +220,17 @@ impl<'a> Chain<'a> {
                 ),
                 _ => (Reason::TlsUnknownIssuer, "an authority that is not trusted"),
             };
-            return CertRejection::new(reason, format!("leads to {issuer:?}, {detail}{TRUST_HINT}"));
+            return CertRejection::new(
+                reason,
+                format!("leads to {issuer:?}, {detail}{TRUST_HINT}"),
+            );
         }
 
         if self.0.len() == 1 {
-            return CertRejection::new(Reason::TlsSelfSigned, format!("is self-signed{TRUST_HINT}"));
+            return CertRejection::new(
+                Reason::TlsSelfSigned,
+                format!("is self-signed{TRUST_HINT}"),
+            );
         }
 
         let root = certificate::subject(last);
@@ -245,15 +270,22 @@ impl<'a> Chain<'a> {
         let parse_error = |cert: &X509Certificate<'_>| {
             EndEntityCert::try_from(&CertificateDer::from(cert.as_raw())).err()
         };
-        let first_invalid = self.0.iter().enumerate().find_map(|(index, cert)| Some((index, cert, parse_error(cert)?)));
+        let first_invalid = self
+            .0
+            .iter()
+            .enumerate()
+            .find_map(|(index, cert)| Some((index, cert, parse_error(cert)?)));
         let malformed = "is not written as certificates are (X.509)";
         let Some((index, certificate, error)) = first_invalid else {
             return match error {
                 // The unparseable certificate isn't part of the chain, so the real cause is the
                 // missing issuer.
-                W::UnsupportedCertVersion | W::UnsupportedCriticalExtension => self.explain_untrusted(),
+                W::UnsupportedCertVersion | W::UnsupportedCriticalExtension => {
+                    self.explain_untrusted()
+                }
                 _ => {
-                    let description = format!("came with one that {malformed}, or {malformed} itself");
+                    let description =
+                        format!("came with one that {malformed}, or {malformed} itself");
                     CertRejection::new(Reason::TlsHandshake, description)
                 }
             };
@@ -294,8 +326,9 @@ fn generic_rejection() -> CertRejection {
 /// If several match, as with a cross-signed CA, the one that expires last is chosen because clients
 /// can use any of them.
 fn find_issuer(child: &X509Certificate<'_>, candidates: &[X509Certificate<'_>]) -> Option<usize> {
-    let is_issuer =
-        |(_, cert): &(usize, &X509Certificate<'_>)| cert.subject().as_raw() == child.issuer().as_raw();
+    let is_issuer = |(_, cert): &(usize, &X509Certificate<'_>)| {
+        cert.subject().as_raw() == child.issuer().as_raw()
+    };
     let issuers = candidates.iter().enumerate().filter(is_issuer);
     issuers.max_by_key(|(_, cert)| certificate::expiry_secs(cert)).map(|(index, _)| index)
 }

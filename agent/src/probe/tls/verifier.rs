@@ -1,13 +1,13 @@
 //! Verifies server certificates using webpki and the monitor's pins, and reports the result to the
 //! handshake's recorder.
 
+use super::cache::ChainCache;
 use super::certificate;
 use super::options::TlsOptionsError;
 use super::path::{self, CertPath, PathBuilder};
 use super::raw_key;
-use super::cache::ChainCache;
-use super::rejection::{Chain, CertRejection};
 use super::recorder::HandshakeRecorder;
+use super::rejection::{CertRejection, Chain};
 use hyperverge_trust::Roots;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{
@@ -35,13 +35,15 @@ pub(super) struct TrustStore {
 impl TrustStore {
     /// Creates a store with the agent's default roots.
     pub(super) fn from_roots(provider: &CryptoProvider, roots: &Roots) -> Self {
-        let private_ca_subjects = roots.custom_roots().iter().filter_map(certificate::subject_der).collect();
+        let private_ca_subjects =
+            roots.custom_roots().iter().filter_map(certificate::subject_der).collect();
         Self { private_ca_subjects, ..Self::new(provider, Some(roots.store().clone()), Vec::new()) }
     }
 
     /// Creates a store that trusts only the certificates in `pem`.
     pub(super) fn from_pem(provider: &CryptoProvider, pem: &[u8]) -> Result<Self, TlsOptionsError> {
-        let configured_certs = hyperverge_trust::parse_certificates(pem).ok_or(TlsOptionsError::InvalidCa)?;
+        let configured_certs =
+            hyperverge_trust::parse_certificates(pem).ok_or(TlsOptionsError::InvalidCa)?;
         let mut roots = RootCertStore::empty();
         for root in &configured_certs {
             roots.add(root.clone()).map_err(|_| TlsOptionsError::InvalidCa)?;
@@ -65,7 +67,11 @@ impl TrustStore {
 
     /// Returns `true` if the chain comes from a private CA, configured either on the monitor or on
     /// the host.
-    fn uses_private_ca(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> bool {
+    fn uses_private_ca(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+    ) -> bool {
         !self.configured_certs.is_empty()
             || !self.private_ca_subjects.is_empty()
                 && Chain::parse(leaf, intermediates).is_issued_by_any(&self.private_ca_subjects)
@@ -108,7 +114,9 @@ impl TrustStore {
                 certificate::verify_validity_period(leaf, now)?;
                 CertPath::new()
             }
-            Err(W::CaUsedAsEndEntity) => builder.verify_ca_as_leaf(leaf).map_err(path::to_rustls_error)?,
+            Err(W::CaUsedAsEndEntity) => {
+                builder.verify_ca_as_leaf(leaf).map_err(path::to_rustls_error)?
+            }
             result => result.map_err(path::to_rustls_error)?,
         };
 
@@ -127,7 +135,11 @@ pub(super) struct VerificationPolicy {
 }
 
 impl VerificationPolicy {
-    pub(super) fn new(trust: Arc<TrustStore>, pins: Vec<[u8; 32]>, chain_cache: &Arc<ChainCache>) -> Self {
+    pub(super) fn new(
+        trust: Arc<TrustStore>,
+        pins: Vec<[u8; 32]>,
+        chain_cache: &Arc<ChainCache>,
+    ) -> Self {
         Self { trust, pins, chain_cache: Arc::clone(chain_cache) }
     }
 
@@ -151,10 +163,10 @@ impl Verifier {
     fn reject(&self, rejection: CertRejection, error: E) -> Result<ServerCertVerified, Error> {
         self.recorder.record_rejection(rejection);
         if self.recorder.is_rejection_deferred() {
-Ok(ServerCertVerified::assertion())
-} else {
-Err(error.into())
-}
+            Ok(ServerCertVerified::assertion())
+        } else {
+            Err(error.into())
+        }
     }
 
     /// Records why a handshake signature was rejected, for example because the key is too short.
@@ -166,7 +178,11 @@ Err(error.into())
         result.inspect_err(|error| {
             if let Error::InvalidCertificate(cert_error) = error {
                 let is_private_ca = self.policy.trust.uses_private_ca(leaf, &[]);
-                self.recorder.record_rejection(CertRejection::from_signature_error(leaf, cert_error, is_private_ca));
+                self.recorder.record_rejection(CertRejection::from_signature_error(
+                    leaf,
+                    cert_error,
+                    is_private_ca,
+                ));
             }
         })
     }
@@ -187,7 +203,10 @@ impl ServerCertVerifier for Verifier {
 
         if let Err(error) = result {
             let is_private_ca = self.policy.trust.uses_private_ca(leaf, intermediates);
-            return self.reject(CertRejection::from_chain_error(leaf, intermediates, &error, now, is_private_ca), error);
+            return self.reject(
+                CertRejection::from_chain_error(leaf, intermediates, &error, now, is_private_ca),
+                error,
+            );
         }
         if !self.policy.satisfies_pins(leaf) {
             return self.reject(CertRejection::pin_mismatch(), E::ApplicationVerificationFailure);

@@ -9,7 +9,7 @@ mod tests;
 
 use super::meta::{LaneMeta, Meta};
 use super::recover::RecoveredState;
-use super::{BatchAcknowledgement, SequenceNumbers, Reconciliation, SealReport, SealRequest};
+use super::{BatchAcknowledgement, Reconciliation, SealReport, SealRequest, SequenceNumbers};
 use crate::key::AgentKey;
 use crate::limits;
 use crate::metrics::Metrics;

@@ -22,11 +22,15 @@ impl Writer {
                     );
                     outcome.skipped_to.push((lane, to));
                 }
-                ReconcileOutcome::FillGap { first, last } => self.fill_gap(lane, first, last, &mut outcome),
+                ReconcileOutcome::FillGap { first, last } => {
+                    self.fill_gap(lane, first, last, &mut outcome)
+                }
                 ReconcileOutcome::GapTooLarge { expected, first_available } => {
                     error!(
                         lane = lane.as_str(),
-                        expected, held = first_available, "the control plane expects batches that are gone"
+                        expected,
+                        held = first_available,
+                        "the control plane expects batches that are gone"
                     );
                 }
             }

@@ -115,8 +115,11 @@ impl TestHost {
     /// on.
     pub(crate) async fn wait_for_address(&self, start_count: usize) -> SocketAddr {
         let parse_address = |log: String| {
-            let line =
-                log.lines().filter(|line| line.contains("agent starts")).nth(start_count - 1)?.to_owned();
+            let line = log
+                .lines()
+                .filter(|line| line.contains("agent starts"))
+                .nth(start_count - 1)?
+                .to_owned();
             let event: serde_json::Value = serde_json::from_str(&line).ok()?;
             event["listen"].as_str()?.parse().ok()
         };

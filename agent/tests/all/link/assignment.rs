@@ -12,7 +12,8 @@ use hyperverge_protocol::wire::{Assignment, Outcome};
 async fn assigned_monitors_report_signed_results_for_every_slot() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    server.state().initial_frames = server.assignment_frames(&host.key(), 7, vec![healthy_monitor(1), healthy_monitor(2)]);
+    server.state().initial_frames =
+        server.assignment_frames(&host.key(), 7, vec![healthy_monitor(1), healthy_monitor(2)]);
 
     let agent = host.run();
     server.wait_until("six rows", |state| state.rows().len() >= 6).await;
@@ -23,7 +24,12 @@ async fn assigned_monitors_report_signed_results_for_every_slot() {
     assert_eq!(state.accepted_versions, [7]);
     assert_eq!(state.goodbye_count, 1);
     let batches = state.decoded_batches();
-    let numbers: Vec<_> = state.stored_batches.keys().filter(|(lane, _)| *lane == 1).map(|(_, number)| *number).collect();
+    let numbers: Vec<_> = state
+        .stored_batches
+        .keys()
+        .filter(|(lane, _)| *lane == 1)
+        .map(|(_, number)| *number)
+        .collect();
     assert_eq!(numbers, (1..=numbers.len() as u64).collect::<Vec<_>>());
     assert!(batches.iter().all(|batch| !batch.undated && batch.set_version <= 7));
 
@@ -38,7 +44,10 @@ async fn assigned_monitors_report_signed_results_for_every_slot() {
         for (_, row) in &rows {
             assert_eq!(row.outcome, Outcome::Ok as i32);
             let delay_us = row.started_us - row.due_us;
-            assert!((-5_000..500_000).contains(&delay_us), "started {delay_us} us after it was due");
+            assert!(
+                (-5_000..500_000).contains(&delay_us),
+                "started {delay_us} us after it was due"
+            );
             assert!(row.ended_us >= row.started_us);
         }
         let last_due = rows.last().expect("rows").1.due_us / 1_000;

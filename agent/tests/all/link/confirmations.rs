@@ -14,7 +14,13 @@ fn hourly_monitor(id: u128, name: &str) -> Assignment {
         format!(r#"{{"name": "{name}", "target": "https://example.com/", "interval": "1h"}}"#);
     let anchor_ms = now_ms() - 1_000;
     let spec_json = Bytes::from(spec);
-    Assignment { spec_json, anchor_ms, interval_ms: 3_600_000, first_slot: 1, ..healthy_monitor(id) }
+    Assignment {
+        spec_json,
+        anchor_ms,
+        interval_ms: 3_600_000,
+        first_slot: 1,
+        ..healthy_monitor(id)
+    }
 }
 
 fn confirmation_request(id: u128, monitor: u128, failures: u32) -> BurstOrder {
@@ -41,8 +47,15 @@ async fn confirmation_runs_immediately_and_retries_on_failure() {
     let agent_key = host.key();
     let signer = &server.assignment_key;
     server.state().initial_frames = [
-        server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down"), hourly_monitor(2, "good")]),
-        vec![confirmation_frame(signer, &agent_key, confirmation_request(7, 1, 3)), confirmation_frame(signer, &agent_key, confirmation_request(8, 2, 3))],
+        server.assignment_frames(
+            &agent_key,
+            1,
+            vec![hourly_monitor(1, "down"), hourly_monitor(2, "good")],
+        ),
+        vec![
+            confirmation_frame(signer, &agent_key, confirmation_request(7, 1, 3)),
+            confirmation_frame(signer, &agent_key, confirmation_request(8, 2, 3)),
+        ],
     ]
     .concat();
 
@@ -71,7 +84,10 @@ async fn confirmation_runs_immediately_and_retries_on_failure() {
     assert!(gaps.min() >= Some(900_000));
     let successes: Vec<_> = state.confirmation_rows(8).iter().map(|row| row.burst_index).collect();
     assert_eq!(successes, [1], "one success is enough");
-    assert!(state.rows().is_empty() && state.decoded_batches().iter().all(|batch| batch.missed.is_empty()));
+    assert!(
+        state.rows().is_empty()
+            && state.decoded_batches().iter().all(|batch| batch.missed.is_empty())
+    );
     assert_eq!(state.violations, Vec::<String>::new());
 }
 
@@ -87,9 +103,11 @@ async fn invalid_confirmation_requests_are_ignored() {
     let last = tampered.len() - 1;
     tampered[last] ^= 1;
     let expired = BurstOrder { expires_ms: now_ms() - 1, ..confirmation_request(4, 1, 1) };
-    let distant_expiry = BurstOrder { expires_ms: now_ms() + 86_400_000, ..confirmation_request(5, 1, 1) };
+    let distant_expiry =
+        BurstOrder { expires_ms: now_ms() + 86_400_000, ..confirmation_request(5, 1, 1) };
     let unknown_revision = BurstOrder { revision: 2, ..confirmation_request(6, 1, 1) };
-    let invalid_id = BurstOrder { burst_id: Bytes::from_static(b"short"), ..confirmation_request(7, 1, 1) };
+    let invalid_id =
+        BurstOrder { burst_id: Bytes::from_static(b"short"), ..confirmation_request(7, 1, 1) };
     server.state().initial_frames = [
         server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down")]),
         vec![
@@ -121,14 +139,18 @@ async fn duplicate_confirmation_request_runs_once() {
     let signer = &server.assignment_key;
     let first_request = confirmation_frame(signer, &agent_key, confirmation_request(1, 1, 1));
     let set = server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down")]);
-    server.state().initial_frames = [set.clone(), vec![first_request.clone(), first_request.clone()]].concat();
+    server.state().initial_frames =
+        [set.clone(), vec![first_request.clone(), first_request.clone()]].concat();
     let agent = host.run();
     server.wait_until("its answer", |state| !state.confirmation_rows(1).is_empty()).await;
 
-    server.state().initial_frames = vec![first_request, confirmation_frame(signer, &agent_key, confirmation_request(2, 1, 1))];
+    server.state().initial_frames =
+        vec![first_request, confirmation_frame(signer, &agent_key, confirmation_request(2, 1, 1))];
     server.go_offline();
     server.go_online();
-    server.wait_until("the answer of another", |state| !state.confirmation_rows(2).is_empty()).await;
+    server
+        .wait_until("the answer of another", |state| !state.confirmation_rows(2).is_empty())
+        .await;
     agent.stop().await;
 
     for id in [1, 2] {
@@ -143,9 +165,11 @@ async fn each_slot_is_reported_once_during_confirmation() {
     let agent_key = host.key();
     let signer = &server.assignment_key;
     let assignment = monitor(1, "down", "https://example.com/");
-    server.state().initial_frames =
-        [server.assignment_frames(&agent_key, 1, vec![assignment]), vec![confirmation_frame(signer, &agent_key, confirmation_request(1, 1, 4))]]
-            .concat();
+    server.state().initial_frames = [
+        server.assignment_frames(&agent_key, 1, vec![assignment]),
+        vec![confirmation_frame(signer, &agent_key, confirmation_request(1, 1, 4))],
+    ]
+    .concat();
 
     let agent = host.run();
     server
@@ -161,7 +185,8 @@ async fn each_slot_is_reported_once_during_confirmation() {
     let first_slot = reported_slots.iter().chain(&missed).min().copied().expect("rows");
     let last_slot = reported_slots.iter().max().copied().expect("rows");
     for slot in first_slot..=last_slot {
-        let occurrences = usize::from(reported_slots.contains(&slot)) + usize::from(missed.contains(&slot));
+        let occurrences =
+            usize::from(reported_slots.contains(&slot)) + usize::from(missed.contains(&slot));
         assert_eq!(occurrences, 1, "slot {slot}");
     }
 }

@@ -53,7 +53,8 @@ impl MockState {
     /// Returns the stored rows of a confirmation, in the order its checks ran.
     pub(crate) fn confirmation_rows(&self, confirmation_id: u128) -> Vec<ResultRow> {
         let rows = self.decoded_batches().into_iter().flat_map(|batch| batch.rows);
-        let mut rows: Vec<_> = rows.filter(|row| row.burst_id[..] == confirmation_id.to_be_bytes()).collect();
+        let mut rows: Vec<_> =
+            rows.filter(|row| row.burst_id[..] == confirmation_id.to_be_bytes()).collect();
         rows.sort_by_key(|row| row.burst_index);
         rows
     }
@@ -79,7 +80,8 @@ impl MockState {
             for row in batch.rows.iter().filter(|row| row.monitor_id[..] == monitor.to_be_bytes()) {
                 *rows.entry(row.slot).or_default() += 1;
             }
-            for gap in batch.missed.iter().filter(|gap| gap.monitor_id[..] == monitor.to_be_bytes()) {
+            for gap in batch.missed.iter().filter(|gap| gap.monitor_id[..] == monitor.to_be_bytes())
+            {
                 missed.extend(gap.first_slot..=gap.last_slot);
             }
         }
@@ -94,7 +96,12 @@ impl MockState {
     }
 
     fn next_number(&self, lane: i32) -> u64 {
-        let stored = self.stored_batches.keys().filter(|(batch_lane, _)| *batch_lane == lane).map(|(_, number)| number + 1).max();
+        let stored = self
+            .stored_batches
+            .keys()
+            .filter(|(batch_lane, _)| *batch_lane == lane)
+            .map(|(_, number)| number + 1)
+            .max();
         let expected = self.expected_numbers.get(&lane).copied().unwrap_or(1);
         stored.unwrap_or(1).max(expected)
     }
@@ -159,7 +166,11 @@ impl MockControlPlane {
     }
 
     /// Waits until `condition` is true. On timeout, panics with `description`.
-    pub(crate) async fn wait_until(&self, description: &str, condition: impl Fn(&MockState) -> bool) {
+    pub(crate) async fn wait_until(
+        &self,
+        description: &str,
+        condition: impl Fn(&MockState) -> bool,
+    ) {
         let wait = async {
             loop {
                 let notified = self.changed.notified();
@@ -234,8 +245,11 @@ impl MockControlPlane {
                     return vec![rejection_frame(code, 0, 0, true)];
                 }
                 let welcome = self.welcome(&state, &hello);
-                [vec![encode_frame(control_frame::Body::Welcome(welcome))], state.initial_frames.clone()]
-                    .concat()
+                [
+                    vec![encode_frame(control_frame::Body::Welcome(welcome))],
+                    state.initial_frames.clone(),
+                ]
+                .concat()
             }
             agent_frame::Body::Heartbeat(heartbeat) => {
                 state.heartbeat_count += 1;
@@ -269,15 +283,22 @@ impl MockControlPlane {
     }
 
     fn welcome(&self, state: &MockState, hello: &Hello) -> Welcome {
-        let lane =
-            |lane: i32| LaneState { lane, next_number: state.next_number(lane), waiting_batches: 0 };
+        let lane = |lane: i32| LaneState {
+            lane,
+            next_number: state.next_number(lane),
+            waiting_batches: 0,
+        };
         Welcome {
             control_time_ms: now_ms(),
             boot_time_ms: hello.boot_time_ms,
             lanes: vec![lane(1), lane(2)],
             region: "eu-test".into(),
             control_version: "test".into(),
-            heartbeat_interval_ms: if state.heartbeat_interval_ms == 0 { 1_000 } else { state.heartbeat_interval_ms },
+            heartbeat_interval_ms: if state.heartbeat_interval_ms == 0 {
+                1_000
+            } else {
+                state.heartbeat_interval_ms
+            },
             capabilities: Vec::new(),
         }
     }
@@ -311,31 +332,49 @@ impl MockControlPlane {
         };
         let envelope = signed_envelope(signer, "assignment-set", set.encode_to_vec());
         vec![
-            encode_frame(control_frame::Body::SetManifest(SetManifest { envelope: Some(envelope) })),
+            encode_frame(control_frame::Body::SetManifest(SetManifest {
+                envelope: Some(envelope),
+            })),
             encode_frame(control_frame::Body::SetPart(SetPart { version, index: 0, payload })),
         ]
     }
 }
 
 /// Returns a frame that asks `agent` to run confirmation checks.
-pub(crate) fn confirmation_frame(signer: &SigningKey, agent: &SigningKey, order: BurstOrder) -> Vec<u8> {
+pub(crate) fn confirmation_frame(
+    signer: &SigningKey,
+    agent: &SigningKey,
+    order: BurstOrder,
+) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = BurstOrder { agent_id, ..order };
-    encode_frame(control_frame::Body::Burst(signed_envelope(signer, "burst-order", order.encode_to_vec())))
+    encode_frame(control_frame::Body::Burst(signed_envelope(
+        signer,
+        "burst-order",
+        order.encode_to_vec(),
+    )))
 }
 
 /// Returns a frame that requests a test run of an unsaved monitor.
 pub(crate) fn trial_frame(signer: &SigningKey, agent: &SigningKey, order: TrialOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = TrialOrder { agent_id, ..order };
-    encode_frame(control_frame::Body::Trial(signed_envelope(signer, "trial-order", order.encode_to_vec())))
+    encode_frame(control_frame::Body::Trial(signed_envelope(
+        signer,
+        "trial-order",
+        order.encode_to_vec(),
+    )))
 }
 
 /// Returns a frame that requests a traceroute.
 pub(crate) fn trace_frame(signer: &SigningKey, agent: &SigningKey, order: TraceOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = TraceOrder { agent_id, ..order };
-    encode_frame(control_frame::Body::Trace(signed_envelope(signer, "trace-order", order.encode_to_vec())))
+    encode_frame(control_frame::Body::Trace(signed_envelope(
+        signer,
+        "trace-order",
+        order.encode_to_vec(),
+    )))
 }
 
 fn signed_envelope(signer: &SigningKey, kind: &str, payload: Vec<u8>) -> Envelope {
@@ -364,7 +403,8 @@ fn handle_batch(state: &mut MockState, envelope: &Envelope, peer: &VerifyingKey)
     let batch = ResultBatch::decode(envelope.payload.clone()).expect("a batch");
     let key = (batch.lane, batch.number);
     state.arrivals.push(key);
-    let first_payload = state.received_batches.entry(key).or_insert_with(|| envelope.payload.clone());
+    let first_payload =
+        state.received_batches.entry(key).or_insert_with(|| envelope.payload.clone());
     if *first_payload != envelope.payload {
         state.violations.push(format!("{key:?} with other bytes"));
     }

@@ -36,7 +36,10 @@ async fn enrolment_rejects_server_with_wrong_key() {
     let host = TestHost::new();
     let token = server.token(&SigningKey::from_bytes(&[99; 32]));
     let error = enroll::enroll(&host.config, &token).await.expect_err("not the one we trust");
-    assert!(matches!(error, EnrollError::PinMismatch(ConnectError::PinMismatch { .. })), "{error:?}");
+    assert!(
+        matches!(error, EnrollError::PinMismatch(ConnectError::PinMismatch { .. })),
+        "{error:?}"
+    );
     assert!(server.state().enrolled_ids.is_empty(), "the secret was not shown");
     let unenrolled =
         app::run(&host.config, Arc::new(crate::link::agent::FakeProber), CancellationToken::new());

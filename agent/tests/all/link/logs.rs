@@ -13,7 +13,8 @@ use std::process::Stdio;
 async fn assert_reports_and_exits(log: impl Into<Stdio>) {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    server.state().initial_frames = server.assignment_frames(&host.key(), 1, vec![closed_port_monitor(1)]);
+    server.state().initial_frames =
+        server.assignment_frames(&host.key(), 1, vec![closed_port_monitor(1)]);
     let mut process = host.spawn_with_stderr(log);
     server.wait_until("two results", |state| state.rows().len() >= 2).await;
     let pid = process.id().and_then(|pid| Pid::from_raw(pid.cast_signed())).expect("it runs");

@@ -4,9 +4,9 @@
 mod agent;
 mod assignment;
 mod confirmations;
+mod control_plane;
 mod enrolment;
 mod logs;
-mod control_plane;
 mod restart;
 mod session;
 mod time;

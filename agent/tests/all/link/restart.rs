@@ -12,7 +12,11 @@ use std::collections::BTreeSet;
 fn assert_all_slots_reported(state: &MockState, assignment: &Assignment) {
     assert_eq!(state.violations, Vec::<String>::new());
     let monitor = u128::from_be_bytes(assignment.monitor_id[..].try_into().expect("16 bytes"));
-    let complete_through_ms = state.decoded_batches().iter().filter_map(|batch: &ResultBatch| batch.complete_through_ms).max();
+    let complete_through_ms = state
+        .decoded_batches()
+        .iter()
+        .filter_map(|batch: &ResultBatch| batch.complete_through_ms)
+        .max();
     let last_slot = (complete_through_ms.expect("said") - assignment.anchor_ms).div_euclid(1_000);
     let (rows, missed) = state.slot_coverage(monitor);
 
@@ -47,7 +51,8 @@ async fn sealed_batches_are_delivered_after_crash() {
     let mut process = host.spawn();
     server
         .wait_until("they are stored", |state| {
-            sealed.iter().all(|key| state.stored_batches.contains_key(key)) && state.rows().len() >= 5
+            sealed.iter().all(|key| state.stored_batches.contains_key(key))
+                && state.rows().len() >= 5
         })
         .await;
     let ack_log_line = wait_for("the log says so", async || {
@@ -85,9 +90,11 @@ async fn agent_keeps_checking_after_offline_restart() {
     let address = host.wait_for_address(2).await;
     wait_for("backlog", async || {
         let metrics = host.get(address, "/metrics").await;
-        let line =
-            metrics.lines().find(|line| line.starts_with("agent_batches_sealed_total{lane=\"backlog\"}"));
-        line.and_then(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).filter(|count| *count >= 3)
+        let line = metrics
+            .lines()
+            .find(|line| line.starts_with("agent_batches_sealed_total{lane=\"backlog\"}"));
+        line.and_then(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
+            .filter(|count| *count >= 3)
     })
     .await;
     assert!(host.get(address, "/ready").await.starts_with("HTTP/1.1 200"), "spooling is work");
@@ -96,7 +103,11 @@ async fn agent_keeps_checking_after_offline_restart() {
     server
         .wait_until("backlog and live rows", |state| {
             let non_empty_batches = |lane| {
-                state.decoded_batches().iter().filter(|batch| batch.lane == lane && !batch.rows.is_empty()).count()
+                state
+                    .decoded_batches()
+                    .iter()
+                    .filter(|batch| batch.lane == lane && !batch.rows.is_empty())
+                    .count()
             };
             non_empty_batches(2) >= 2 && non_empty_batches(1) >= 3
         })
@@ -132,8 +143,10 @@ async fn results_are_undated_after_offline_reboot() {
     let address = host.wait_for_address(2).await;
     wait_for("probes run", async || {
         let metrics = host.get(address, "/metrics").await;
-        let line = metrics.lines().find(|line| line.contains("checks_executed_total{outcome=\"fail\"}"));
-        line.and_then(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).filter(|count| *count >= 3)
+        let line =
+            metrics.lines().find(|line| line.contains("checks_executed_total{outcome=\"fail\"}"));
+        line.and_then(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
+            .filter(|count| *count >= 3)
     })
     .await;
 
@@ -141,8 +154,10 @@ async fn results_are_undated_after_offline_reboot() {
     server
         .wait_until("dated rows again", |state| {
             let batches = state.decoded_batches();
-            let undated_rows: usize = batches.iter().filter(|batch| batch.undated).map(|batch| batch.rows.len()).sum();
-            let complete_through_ms = batches.iter().filter_map(|batch| batch.complete_through_ms).max();
+            let undated_rows: usize =
+                batches.iter().filter(|batch| batch.undated).map(|batch| batch.rows.len()).sum();
+            let complete_through_ms =
+                batches.iter().filter_map(|batch| batch.complete_through_ms).max();
             undated_rows >= 2
                 && state.hellos.len() >= 2
                 && complete_through_ms > Some(now_ms() - 3_000)
@@ -155,13 +170,17 @@ async fn results_are_undated_after_offline_reboot() {
     assert_eq!(state.violations, Vec::<String>::new());
     let (undated, dated): (Vec<_>, Vec<_>) =
         state.decoded_batches().into_iter().partition(|batch| batch.undated);
-    assert!(undated.iter().all(|batch| batch.complete_through_ms.is_none() && batch.missed.is_empty()));
+    assert!(
+        undated.iter().all(|batch| batch.complete_through_ms.is_none() && batch.missed.is_empty())
+    );
     let first_slot = monitor.first_slot;
     let due_times = |batches: &[ResultBatch]| -> Vec<i64> {
         batches.iter().flat_map(|batch| &batch.rows).map(|row| row.due_us / 1_000).collect()
     };
     assert!(due_times(&undated).iter().all(|due_ms| *due_ms < monitor.anchor_ms), "boot time");
-    assert!(due_times(&dated).iter().all(|due_ms| *due_ms >= monitor.anchor_ms + first_slot * 1_000));
+    assert!(
+        due_times(&dated).iter().all(|due_ms| *due_ms >= monitor.anchor_ms + first_slot * 1_000)
+    );
 
     let mut stored_batches = state.stored_batches.clone();
     stored_batches.retain(|_, payload| !decode(payload).undated);

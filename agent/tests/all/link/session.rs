@@ -12,7 +12,8 @@ async fn agent_reconnects_after_oversized_frame() {
     server.state().initial_frames = vec![vec![0xff; 64]];
     let agent = host.run();
     server.wait_until("it comes back", |state| state.hellos.len() >= 2).await;
-    server.state().initial_frames = server.assignment_frames(&host.key(), 1, vec![healthy_monitor(1)]);
+    server.state().initial_frames =
+        server.assignment_frames(&host.key(), 1, vec![healthy_monitor(1)]);
     server.wait_until("rows", |state| state.rows().len() >= 2).await;
     agent.stop().await;
     assert_eq!(server.state().violations, Vec::<String>::new());
@@ -57,7 +58,8 @@ async fn heartbeat_timeout_reconnects_and_resends_batches() {
 async fn deleted_spool_resumes_at_server_sequence_numbers() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    server.state().initial_frames = server.assignment_frames(&host.key(), 1, vec![healthy_monitor(1)]);
+    server.state().initial_frames =
+        server.assignment_frames(&host.key(), 1, vec![healthy_monitor(1)]);
     let agent = host.run();
     server.wait_until("batches", |state| state.stored_batches.len() >= 3).await;
     agent.stop().await;
@@ -65,7 +67,9 @@ async fn deleted_spool_resumes_at_server_sequence_numbers() {
     let initial_count = server.state().stored_batches.len();
     std::fs::remove_dir_all(host.config.state_dir.join("spool")).expect("removed");
     let agent = host.run();
-    server.wait_until("more batches", |state| state.stored_batches.len() >= initial_count + 2).await;
+    server
+        .wait_until("more batches", |state| state.stored_batches.len() >= initial_count + 2)
+        .await;
     agent.stop().await;
     assert_eq!(server.state().violations, Vec::<String>::new(), "no number twice");
 }
@@ -95,7 +99,8 @@ async fn corrupt_batch_does_not_block_lane() {
     let agent = host.run();
     server
         .wait_until("the lane goes on", |state| {
-            state.stored_batches.contains_key(&(1, 1)) && state.stored_batches.keys().any(|(_, number)| *number > 3)
+            state.stored_batches.contains_key(&(1, 1))
+                && state.stored_batches.keys().any(|(_, number)| *number > 3)
         })
         .await;
     agent.stop().await;
@@ -129,7 +134,8 @@ async fn rejected_agent_reports_not_ready_and_backs_off() {
     let address = host.wait_for_address(1).await;
     wait_for("not ready", async || {
         let response = host.get(address, "/ready").await;
-        (response.starts_with("HTTP/1.1 503") && response.contains("refuses this agent")).then_some(())
+        (response.starts_with("HTTP/1.1 503") && response.contains("refuses this agent"))
+            .then_some(())
     })
     .await;
     assert!(host.get(address, "/live").await.starts_with("HTTP/1.1 200"));

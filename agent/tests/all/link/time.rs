@@ -31,7 +31,8 @@ impl Prober for ClockRecorder {
 async fn prober_receives_clock_offset_on_connect_and_restart() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    let assert_synchronised = |time_ms: i64| assert!((time_ms - now_ms()).abs() < 10_000, "{time_ms}");
+    let assert_synchronised =
+        |time_ms: i64| assert!((time_ms - now_ms()).abs() < 10_000, "{time_ms}");
     let recorder = Arc::new(ClockRecorder::default());
     let agent = host.run_with(Arc::clone(&recorder));
     assert_synchronised(wait_for("a sample", async || *recorder.0.lock().expect("the note")).await);
@@ -41,6 +42,8 @@ async fn prober_receives_clock_offset_on_connect_and_restart() {
     server.go_offline();
     let recorder = Arc::new(ClockRecorder::default());
     let agent = host.run_with(Arc::clone(&recorder));
-    assert_synchronised(wait_for("the kept offset", async || *recorder.0.lock().expect("the note")).await);
+    assert_synchronised(
+        wait_for("the kept offset", async || *recorder.0.lock().expect("the note")).await,
+    );
     agent.stop().await;
 }

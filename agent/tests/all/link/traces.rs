@@ -29,6 +29,7 @@ async fn only_valid_trace_requests_are_executed() {
     let agent = host.run();
     server.wait_until("an answer", |state| !state.trace_results.is_empty()).await;
     agent.stop().await;
-    let trace_ids: Vec<u8> = server.state().trace_results.iter().map(|result| result.trace_id[0]).collect();
+    let trace_ids: Vec<u8> =
+        server.state().trace_results.iter().map(|result| result.trace_id[0]).collect();
     assert_eq!(trace_ids, [4]);
 }

@@ -64,7 +64,8 @@ async fn private_ca_is_trusted_via_ca_file_or_system_store() {
     ] {
         let server = MockControlPlane::start();
         let host = TestHost::new_enrolled(&server).await;
-        server.state().initial_frames = server.assignment_frames(&host.key(), 1, vec![monitor(1, "page", &target)]);
+        server.state().initial_frames =
+            server.assignment_frames(&host.key(), 1, vec![monitor(1, "page", &target)]);
         let write_pem = |name: &str, pem: String| -> PathBuf {
             let path = host.dir.path().join(name);
             std::fs::write(&path, pem).expect("written");

@@ -1,8 +1,8 @@
 //! Tests for the memory budget shared by all response bodies.
 
-use crate::probe::codings::{BROTLI_BOMB, from_hex, encoded_response};
+use crate::probe::codings::{BROTLI_BOMB, encoded_response, from_hex};
 use crate::support::serving::{
-    Server, check_id, context_with, assert_outcome, loopback_settings, monitor, read_request,
+    Server, assert_outcome, check_id, context_with, loopback_settings, monitor, read_request,
 };
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -43,7 +43,8 @@ async fn serve(finish_rx: watch::Receiver<bool>) -> Server {
 async fn buffered_bodies_share_memory_budget() {
     let (finish_tx, finish_rx) = watch::channel(false);
     let server = serve(finish_rx).await;
-    let context = context_with(ProbeSettings { body_budget_bytes: BUDGET_BYTES, ..loopback_settings() });
+    let context =
+        context_with(ProbeSettings { body_budget_bytes: BUDGET_BYTES, ..loopback_settings() });
     let overrides = json!({ "expect": { "body_regex": "xy$" }, "timeout": "20s" });
     let spec = monitor(&server.url("/"), overrides);
     let id = check_id();
@@ -68,7 +69,9 @@ async fn buffered_bodies_share_memory_budget() {
     let unbuffered_spec = monitor(&server.url("/"), json!({}));
     let checks: FuturesUnordered<_> =
         (0..CONCURRENT_CHECKS).map(|_| probe::run(&context, &unbuffered_spec, &id)).collect();
-    checks.for_each(|observation| async move { assert_outcome(&observation, Outcome::Ok, None) }).await;
+    checks
+        .for_each(|observation| async move { assert_outcome(&observation, Outcome::Ok, None) })
+        .await;
 }
 
 #[tokio::test]
@@ -80,7 +83,8 @@ async fn decoder_memory_counts_towards_budget() {
         (2 * 1024 * 1024, Outcome::Unsupported, Some(Reason::AgentFault)),
         (8 * 1024 * 1024, Outcome::Ok, None),
     ] {
-        let context = context_with(ProbeSettings { body_budget_bytes: budget, ..loopback_settings() });
+        let context =
+            context_with(ProbeSettings { body_budget_bytes: budget, ..loopback_settings() });
         assert_outcome(&probe::run(&context, &spec, &check_id()).await, outcome, reason);
     }
 }

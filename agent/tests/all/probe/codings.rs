@@ -1,6 +1,6 @@
 //! Tests for compressed bodies and invalid content codings.
 
-use crate::support::serving::{Server, check, assert_outcome, assert_failed, header, ok_response};
+use crate::support::serving::{Server, assert_failed, assert_outcome, check, header, ok_response};
 use flate2::Compression;
 use flate2::write::{DeflateEncoder, GzEncoder, ZlibEncoder};
 use hyperverge_protocol::outcome::{Outcome, Reason};
@@ -73,7 +73,8 @@ fn encoded_bodies() -> Vec<(&'static str, Vec<u8>)> {
 async fn all_content_codings_are_decoded() {
     for (coding, body) in encoded_bodies() {
         let server = Server::with_response(encoded_response(coding, &body)).await;
-        let overrides = json!({ "expect": { "body": "again\nall is well", "body_without": "\u{1f}" } });
+        let overrides =
+            json!({ "expect": { "body": "again\nall is well", "body_without": "\u{1f}" } });
         let observation = check(&server.url("/"), overrides).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(observation.body_bytes, LINE.len() as u64 * 40, "{coding}");
@@ -91,7 +92,8 @@ async fn corrupt_compressed_body_fails_check() {
         corrupted[middle] ^= 0xff;
         let truncated = body[..body.len() - 3].to_vec();
         let text = LINE.as_bytes().to_vec();
-        for (case, body) in [("bent", corrupted), ("short", truncated), ("text", text), ("one", vec![0x78])]
+        for (case, body) in
+            [("bent", corrupted), ("short", truncated), ("text", text), ("one", vec![0x78])]
         {
             let server = Server::with_response(encoded_response(coding, &body)).await;
             let observation = check(&server.url("/"), json!({})).await;
@@ -146,7 +148,8 @@ async fn too_many_nested_codings_are_rejected() {
     assert_eq!(observation.body_bytes, 1024 * 1024);
 
     let body = (0..5).fold(LINE.as_bytes().to_vec(), |body, _| gzip(&body));
-    let server = Server::with_response(encoded_response("gzip, gzip, gzip, gzip, gzip", &body)).await;
+    let server =
+        Server::with_response(encoded_response("gzip, gzip, gzip, gzip, gzip", &body)).await;
     assert_failed(&check(&server.url("/"), json!({})).await, Reason::HttpEncoding);
 }
 
@@ -170,7 +173,8 @@ async fn body_is_decoded_using_declared_charset() {
             assert_outcome(&observation, Outcome::Ok, None);
             assert_eq!(observation.body_bytes, body.len() as u64);
         }
-        let observation = check(&server.url("/"), json!({ "expect": { "body_without": text } })).await;
+        let observation =
+            check(&server.url("/"), json!({ "expect": { "body_without": text } })).await;
         assert_failed(&observation, Reason::Body);
         assert!(String::from_utf8_lossy(&observation.sample).contains(text), "{observation:?}");
     }

@@ -1,6 +1,8 @@
 //! Tests for GraphQL, streaming responses, large bodies, schema formats and content types.
 
-use crate::support::serving::{Server, http_response, check, assert_outcome, assert_failed, header, ok_response, read_request};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, header, http_response, ok_response, read_request,
+};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 use std::future::pending;
@@ -26,10 +28,10 @@ async fn graphql_query_is_posted_and_errors_fail_check() {
     let server = Server::with_handler(|request| {
         assert!(request.starts_with("POST ") && header(request, "content-type").is_some());
         if request.ends_with(r#"{"query":"{ a }","variables":{"id":1}}"#) {
-ok_response(r#"{"data": {"a": 1}, "errors": []}"#)
-} else {
-ok_response(r#"{"data": {"a": null}, "errors": [{"message": "no such order"}]}"#)
-}
+            ok_response(r#"{"data": {"a": 1}, "errors": []}"#)
+        } else {
+            ok_response(r#"{"data": {"a": null}, "errors": [{"message": "no such order"}]}"#)
+        }
     })
     .await;
 
@@ -48,11 +50,17 @@ ok_response(r#"{"data": {"a": null}, "errors": [{"message": "no such order"}]}"#
 async fn stream_succeeds_once_expectations_match() {
     let server = event_stream_server("data: price 7\n\n").await;
     let stream_monitor = |expect: Value, timeout| json!({ "http": { "stream": true }, "expect": expect, "timeout": timeout });
-    let observation = check(&server.url("/"), stream_monitor(json!({ "body_regex": "price [0-9]" }), "60s")).await;
+    let observation =
+        check(&server.url("/"), stream_monitor(json!({ "body_regex": "price [0-9]" }), "60s"))
+            .await;
     assert_outcome(&observation, Outcome::Ok, None);
     assert!(observation.details.and_then(|details| details.http?.first_byte_us).is_some());
     assert_failed(
-        &check(&server.url("/"), stream_monitor(json!({ "body": "later", "body_without": "7" }), "60s")).await,
+        &check(
+            &server.url("/"),
+            stream_monitor(json!({ "body": "later", "body_without": "7" }), "60s"),
+        )
+        .await,
         Reason::Body,
     );
 
@@ -85,9 +93,17 @@ async fn negative_match_on_truncated_body_degrades_check() {
         json!({ "assert": ["!response.body.contains('Fatal')"] }),
         json!({ "assert": ["response.body.contains('Fatal') != true"] }),
     ] {
-        assert_outcome(&check_truncated(monitor).await, Outcome::Degraded, Some(Reason::BodyTooLarge));
+        assert_outcome(
+            &check_truncated(monitor).await,
+            Outcome::Degraded,
+            Some(Reason::BodyTooLarge),
+        );
     }
-    assert_outcome(&check_truncated(json!({ "assert": ["response.body.contains('all')"] })).await, Outcome::Ok, None);
+    assert_outcome(
+        &check_truncated(json!({ "assert": ["response.body.contains('all')"] })).await,
+        Outcome::Ok,
+        None,
+    );
 }
 
 #[tokio::test]
@@ -112,8 +128,7 @@ async fn body_is_read_up_to_maximum_limit() {
 
 #[tokio::test]
 async fn schema_formats_are_validated_only_when_enabled() {
-    let monitor_with =
-        |check_formats: bool| json!({ "warn": { "schema": { "format": "uuid", "x-check-formats": check_formats } } });
+    let monitor_with = |check_formats: bool| json!({ "warn": { "schema": { "format": "uuid", "x-check-formats": check_formats } } });
     assert_outcome(&check_body(r#""a""#, monitor_with(false)).await, Outcome::Ok, None);
     assert_eq!(
         check_body(r#""a""#, monitor_with(true)).await.message,
@@ -129,16 +144,19 @@ async fn one_of_error_reports_closest_branch() {
     for (kind, expected) in
         [("card", "$.digits is missing"), ("transfer", "$.account is missing"), ("cash", "$.kind")]
     {
-        let observation =
-            check_body(&json!({ "kind": kind }).to_string(), json!({ "warn": { "schema": schema } }))
-                .await;
+        let observation = check_body(
+            &json!({ "kind": kind }).to_string(),
+            json!({ "warn": { "schema": schema } }),
+        )
+        .await;
         assert!(observation.message.contains(expected), "{}", observation.message);
     }
 }
 
 #[tokio::test]
 async fn wrong_content_type_degrades_and_reports_actual_type() {
-    let server = Server::with_response(http_response("200 OK", "Content-Type: text/html\r\n", "{}")).await;
+    let server =
+        Server::with_response(http_response("200 OK", "Content-Type: text/html\r\n", "{}")).await;
     let observation =
         check(&server.url("/"), json!({ "warn": { "headers": { "Content-Type": "json" } } })).await;
     assert_outcome(&observation, Outcome::Degraded, Some(Reason::Header));

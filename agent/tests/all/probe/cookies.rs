@@ -1,7 +1,8 @@
 //! Tests for cookies and credentials across redirects.
 
 use crate::support::serving::{
-    FakeResolver, Server, http_response, check_id, context_with, assert_outcome, header, loopback_settings, monitor, ok_response,
+    FakeResolver, Server, assert_outcome, check_id, context_with, header, http_response,
+    loopback_settings, monitor, ok_response,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome};
@@ -26,8 +27,10 @@ async fn redirect_server(steps: Vec<String>) -> (Server, Arc<Mutex<Vec<String>>>
 }
 
 async fn check(target: &str, http: Value) -> Observation {
-    let resolver =
-        FakeResolver::from_entries(&[("a.example.test", &[&["127.0.0.1"]]), ("b.example.test", &[&["127.0.0.1"]])]);
+    let resolver = FakeResolver::from_entries(&[
+        ("a.example.test", &[&["127.0.0.1"]]),
+        ("b.example.test", &[&["127.0.0.1"]]),
+    ]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
     probe::run(&context, &monitor(target, json!({ "http": http })), &check_id()).await
 }
@@ -67,8 +70,10 @@ async fn cookie_is_sent_only_to_matching_domain() {
         ("; Domain=b.example.test", false),
     ] {
         let location = format!("http://b.example.test:{}/x", other_server.address.port());
-        let (server, _) =
-            redirect_server(vec![format!("Location: {location}\r\nSet-Cookie: s=1{attribute}\r\n")]).await;
+        let (server, _) = redirect_server(vec![format!(
+            "Location: {location}\r\nSet-Cookie: s=1{attribute}\r\n"
+        )])
+        .await;
         let target = format!("http://a.example.test:{}/0", server.address.port());
         assert_outcome(&check(&target, json!({})).await, Outcome::Ok, None);
         let sent = sent_cookies(&other_requests).pop().expect("a request");
@@ -78,7 +83,8 @@ async fn cookie_is_sent_only_to_matching_domain() {
 
 #[tokio::test]
 async fn configured_cookie_is_merged_with_received_cookies() {
-    let (server, requests) = redirect_server(vec!["Location: /1\r\nSet-Cookie: s=1\r\n".into()]).await;
+    let (server, requests) =
+        redirect_server(vec!["Location: /1\r\nSet-Cookie: s=1\r\n".into()]).await;
     let options = json!({ "headers": { "Cookie": "mine=0" } });
     assert_outcome(&check(&server.url("/0"), options).await, Outcome::Ok, None);
     let sent = sent_cookies(&requests);
@@ -103,9 +109,11 @@ async fn credentials_are_not_sent_cross_origin() {
         (json!({ "basic": { "username": "", "password": "" } }), "Basic Og=="),
         (json!({ "bearer": "abc.DEF==" }), "Bearer abc.DEF=="),
     ] {
-        let (server, requests) =
-            redirect_server(vec!["Location: /1\r\n".into(), format!("Location: {}\r\n", other_server.url("/x"))])
-                .await;
+        let (server, requests) = redirect_server(vec![
+            "Location: /1\r\n".into(),
+            format!("Location: {}\r\n", other_server.url("/x")),
+        ])
+        .await;
         assert_outcome(&check(&server.url("/0"), json!({ "auth": auth })).await, Outcome::Ok, None);
         let auth_headers = |log: &Mutex<Vec<String>>| -> Vec<Option<String>> {
             let entries = log.lock().expect("the log");

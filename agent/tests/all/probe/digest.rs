@@ -1,7 +1,9 @@
 //! Tests Digest authentication (RFC 7616) against a server that computes the expected response
 //! independently.
 
-use crate::support::serving::{Server, check, assert_outcome, assert_failed, header, ok_response, redirect};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, header, ok_response, redirect,
+};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -22,13 +24,19 @@ fn is_authorised(request: &str, method: &str, path: &str) -> bool {
     };
     let credentials_hash = hash("mo:a b:s,3");
     let request_hash = hash(&format!("{method}:{path}"));
-    let expected = hash(&format!("{credentials_hash}:abc123:{}:{}:auth:{request_hash}", field("nc"), field("cnonce")));
+    let expected = hash(&format!(
+        "{credentials_hash}:abc123:{}:{}:auth:{request_hash}",
+        field("nc"),
+        field("cnonce")
+    ));
     field("response") == expected && field("uri") == path
 }
 
 fn unauthorized(challenge: &str) -> Vec<u8> {
-    format!("HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: {challenge}\r\nContent-Length: 0\r\n\r\n")
-        .into()
+    format!(
+        "HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: {challenge}\r\nContent-Length: 0\r\n\r\n"
+    )
+    .into()
 }
 
 fn digest_auth(password: &str) -> Value {
@@ -49,7 +57,8 @@ async fn digest_challenge_is_answered() {
     }
 
     // With a wrong password, the client gives up after one attempt.
-    let observation = check(&server.url("/door?x=1"), json!({ "http": digest_auth("wrong") })).await;
+    let observation =
+        check(&server.url("/door?x=1"), json!({ "http": digest_auth("wrong") })).await;
     assert_failed(&observation, Reason::Status);
     assert_eq!(observation.status, Some(401));
 }
@@ -63,5 +72,8 @@ async fn cross_origin_digest_challenge_is_ignored() {
     .await;
     let location = other_server.url("/door");
     let server = Server::with_handler(move |_| redirect(302, &location)).await;
-    assert_failed(&check(&server.url("/"), json!({ "http": digest_auth("s,3") })).await, Reason::Status);
+    assert_failed(
+        &check(&server.url("/"), json!({ "http": digest_auth("s,3") })).await,
+        Reason::Status,
+    );
 }

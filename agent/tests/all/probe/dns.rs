@@ -1,7 +1,9 @@
 //! Tests the DNS probe over UDP and TCP against misbehaving name servers.
 
 use crate::probe::name_server::{NameServer, dns_response, length_prefixed};
-use crate::support::serving::{FakeResolver, check_id, context_with, assert_outcome, assert_failed, loopback_settings};
+use crate::support::serving::{
+    FakeResolver, assert_failed, assert_outcome, check_id, context_with, loopback_settings,
+};
 use hickory_resolver::proto::op::{Message, ResponseCode};
 use hickory_resolver::proto::rr::rdata::{CNAME, TXT};
 use hickory_resolver::proto::rr::{Name, RData, Record};
@@ -86,7 +88,10 @@ async fn valid_response_succeeds_over_udp_and_tcp() {
 #[tokio::test]
 async fn server_hostname_is_resolved_and_checked_against_policy() {
     let server = NameServer::new(valid_udp_response, valid_tcp_response).await;
-    let resolver = FakeResolver::from_entries(&[("ns.test", &[&["127.0.0.1"]]), ("inside.test", &[&["10.0.0.1"]])]);
+    let resolver = FakeResolver::from_entries(&[
+        ("ns.test", &[&["127.0.0.1"]]),
+        ("inside.test", &[&["10.0.0.1"]]),
+    ]);
     for transport in ["udp", "tcp"] {
         let settings = || ProbeSettings { resolver: Some(resolver.clone()), ..loopback_settings() };
         let with_server = |host: &str| {
@@ -99,7 +104,10 @@ async fn server_hostname_is_resolved_and_checked_against_policy() {
         assert!(observation.phases.resolve.is_some(), "{observation:?}");
         let observation = check_with(settings(), with_server("inside.test")).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
-        assert_failed(&check_with(settings(), with_server("nowhere.test")).await, Reason::DnsNxdomain);
+        assert_failed(
+            &check_with(settings(), with_server("nowhere.test")).await,
+            Reason::DnsNxdomain,
+        );
 
         // An unresolvable server fails even an inverted check, because the server was never
         // queried.
@@ -110,7 +118,8 @@ async fn server_hostname_is_resolved_and_checked_against_policy() {
         let mut fixed_address = with_server("nowhere.test");
         fixed_address["network"] = json!({ "addresses": ["127.0.0.1"] });
         assert_outcome(&check_with(settings(), fixed_address).await, Outcome::Ok, None);
-        let observation = check(json!({ "dns": { "server": "10.0.0.1", "transport": transport } })).await;
+        let observation =
+            check(json!({ "dns": { "server": "10.0.0.1", "transport": transport } })).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
     }
 }
@@ -143,7 +152,10 @@ async fn truncated_response_retries_over_tcp() {
     let udp_only = NameServer::udp(truncated_response).await;
     let observation = check(server_options(udp_only.address, "udp")).await;
     assert_failed(&observation, Reason::ResetProcessing);
-    assert!(observation.message.ends_with("(over TCP, after a truncated answer over UDP)"), "{observation:?}");
+    assert!(
+        observation.message.ends_with("(over TCP, after a truncated answer over UDP)"),
+        "{observation:?}"
+    );
 }
 
 #[tokio::test]
@@ -169,7 +181,10 @@ async fn unresponsive_server_reports_dns_timeout() {
     let address = listener.local_addr().expect("its address");
     let observation = check(with_short_timeout(server_options(address, "tcp"))).await;
     assert_failed(&observation, Reason::DnsTimeout);
-    assert!(observation.phases.connect.is_some() && observation.phases.processing.is_some(), "{observation:?}");
+    assert!(
+        observation.phases.connect.is_some() && observation.phases.processing.is_some(),
+        "{observation:?}"
+    );
 }
 
 #[tokio::test]
@@ -201,7 +216,10 @@ async fn stalled_tcp_response_reports_transfer_timeout() {
     .await;
     let observation = check(with_short_timeout(server_options(server.address, "tcp"))).await;
     assert_failed(&observation, Reason::TimeoutTransfer);
-    assert!(observation.phases.processing.is_some() && observation.phases.transfer.is_some(), "{observation:?}");
+    assert!(
+        observation.phases.processing.is_some() && observation.phases.transfer.is_some(),
+        "{observation:?}"
+    );
 }
 
 #[tokio::test]
@@ -232,7 +250,8 @@ async fn mismatched_response_is_not_accepted() {
 
     // TCP can't receive stray messages, so a mismatch fails immediately.
     for respond in [wrong_id as fn(&[u8]) -> Vec<u8>, wrong_name] {
-        let server = NameServer::tcp(move |query: &[u8]| vec![length_prefixed(&respond(query))]).await;
+        let server =
+            NameServer::tcp(move |query: &[u8]| vec![length_prefixed(&respond(query))]).await;
         assert_failed(&check(server_options(server.address, "tcp")).await, Reason::DnsMalformed);
     }
 }
@@ -259,7 +278,8 @@ async fn response_from_other_address_is_ignored() {
         other_socket.send_to(&reply, from).await.expect("sent");
         (socket, other_socket)
     };
-    let (observation, _sockets) = tokio::join!(check(with_short_timeout(server_options(address, "udp"))), server);
+    let (observation, _sockets) =
+        tokio::join!(check(with_short_timeout(server_options(address, "udp"))), server);
     assert_failed(&observation, Reason::DnsTimeout);
 }
 
@@ -285,7 +305,11 @@ async fn unparseable_response_is_reported_as_malformed() {
         .await;
         for transport in ["udp", "tcp"] {
             let observation = check(server_options(server.address, transport)).await;
-            assert_eq!(observation.reason, Some(Reason::DnsMalformed), "{case} {transport}: {observation:?}");
+            assert_eq!(
+                observation.reason,
+                Some(Reason::DnsMalformed),
+                "{case} {transport}: {observation:?}"
+            );
         }
     }
 
@@ -328,7 +352,10 @@ async fn response_truncated_at_any_offset_retries_over_tcp() {
         let server = NameServer::new(truncated_response, valid_tcp_response).await;
         let observation = check(server_options(server.address, "udp")).await;
         assert_outcome(&observation, Outcome::Ok, None);
-        assert!(dns_facts(&observation).truncated && observation.phases.connect.is_some(), "{missing_bytes}: {observation:?}");
+        assert!(
+            dns_facts(&observation).truncated && observation.phases.connect.is_some(),
+            "{missing_bytes}: {observation:?}"
+        );
         assert_eq!(dns_facts(&observation).answers, ["192.0.2.1"]);
     }
 }
@@ -373,8 +400,9 @@ async fn edns_rejection_retries_without_edns() {
     };
 
     for code in [ResponseCode::FormErr, ResponseCode::NotImp] {
-        let tcp_handler =
-            move |query: &[u8]| reject_edns(code)(query).iter().map(|message| length_prefixed(message)).collect();
+        let tcp_handler = move |query: &[u8]| {
+            reject_edns(code)(query).iter().map(|message| length_prefixed(message)).collect()
+        };
         let server = NameServer::new(reject_edns(code), tcp_handler).await;
         for transport in ["udp", "tcp"] {
             let observation = check(server_options(server.address, transport)).await;

@@ -4,7 +4,8 @@ use crate::probe::name_server::{dns_response, length_prefixed};
 use crate::probe::tls::https_server;
 use crate::support::certificates::{TestCa, leaf_params};
 use crate::support::serving::{
-    Server, check_id, context_with, assert_outcome, assert_failed, loopback_settings, ok_response, roots_with_pem,
+    Server, assert_failed, assert_outcome, check_id, context_with, loopback_settings, ok_response,
+    roots_with_pem,
 };
 use bytes::Bytes;
 use hickory_resolver::proto::rr::rdata::TXT;
@@ -172,7 +173,9 @@ async fn start_doh_server(ca: &TestCa, behaviour: Behaviour) -> Server {
                 match behaviour {
                     // Dropping the unfinished stream resets it once the buffered data has been
                     // sent.
-                    Behaviour::CloseMidResponse => send_stream.send_data(part, false).expect("sent"),
+                    Behaviour::CloseMidResponse => {
+                        send_stream.send_data(part, false).expect("sent")
+                    }
                     Behaviour::HangMidResponse => {
                         send_stream.send_data(part, false).expect("sent");
                         pending::<()>().await;
@@ -190,7 +193,11 @@ fn start_doq_server(ca: &TestCa, behaviour: Behaviour) -> Endpoint {
     start_doq_server_with(ca, behaviour, TransportConfig::default())
 }
 
-fn start_doq_server_with(ca: &TestCa, behaviour: Behaviour, transport: TransportConfig) -> Endpoint {
+fn start_doq_server_with(
+    ca: &TestCa,
+    behaviour: Behaviour,
+    transport: TransportConfig,
+) -> Endpoint {
     let (certificate, key) = ca.issue(leaf_params(&[HOST]));
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -213,12 +220,18 @@ fn start_doq_server_with(ca: &TestCa, behaviour: Behaviour, transport: Transport
         while let Some(incoming) = listener.accept().await {
             tokio::spawn(async move {
                 let Ok(connection) = incoming.await else { return };
-                let Ok((mut send_stream, mut recv_stream)) = connection.accept_bi().await else { return };
+                let Ok((mut send_stream, mut recv_stream)) = connection.accept_bi().await else {
+                    return;
+                };
                 let query = recv_stream.read_to_end(1_000).await.expect("a question");
                 assert_eq!(&query[2..4], [0, 0], "RFC 9250, section 4.2.1");
                 let reply = behaviour.response_to(&query[2..]);
                 if let Some(reply) = &reply {
-                    drop(send_stream.write_all(behaviour.bytes_to_send(&length_prefixed(reply))).await);
+                    drop(
+                        send_stream
+                            .write_all(behaviour.bytes_to_send(&length_prefixed(reply)))
+                            .await,
+                    );
                 }
                 match (behaviour, reply) {
                     (Behaviour::Close, _) => connection.close(2u32.into(), b""),
@@ -245,7 +258,12 @@ const BEHAVIOUR_CASES: [(Behaviour, Option<Reason>); 7] = [
 ];
 
 #[track_caller]
-fn assert_result_and_phases(observation: &Observation, transport: &str, behaviour: Behaviour, reason: Option<Reason>) {
+fn assert_result_and_phases(
+    observation: &Observation,
+    transport: &str,
+    behaviour: Behaviour,
+    reason: Option<Reason>,
+) {
     assert_eq!(observation.reason, reason, "{transport} {behaviour:?}: {observation:?}");
     let outcome = if reason.is_some() { Outcome::Fail } else { Outcome::Ok };
     assert_outcome(observation, outcome, reason);
@@ -255,13 +273,28 @@ fn assert_result_and_phases(observation: &Observation, transport: &str, behaviou
         phases.tls.is_some() && phases.processing.is_some(),
         "{transport} {behaviour:?}: {observation:?}"
     );
-    assert_eq!(phases.connect.is_some(), transport != "quic", "{transport} {behaviour:?}: {observation:?}");
-    assert!(observation.certificate_expires_s.is_some(), "{transport} {behaviour:?}: {observation:?}");
+    assert_eq!(
+        phases.connect.is_some(),
+        transport != "quic",
+        "{transport} {behaviour:?}: {observation:?}"
+    );
+    assert!(
+        observation.certificate_expires_s.is_some(),
+        "{transport} {behaviour:?}: {observation:?}"
+    );
     let has_response = matches!(
         behaviour,
-        Behaviour::Valid | Behaviour::WrongQuestion | Behaviour::Garbage | Behaviour::CloseMidResponse | Behaviour::HangMidResponse
+        Behaviour::Valid
+            | Behaviour::WrongQuestion
+            | Behaviour::Garbage
+            | Behaviour::CloseMidResponse
+            | Behaviour::HangMidResponse
     );
-    assert_eq!(phases.transfer.is_some(), has_response, "{transport} {behaviour:?}: {observation:?}");
+    assert_eq!(
+        phases.transfer.is_some(),
+        has_response,
+        "{transport} {behaviour:?}: {observation:?}"
+    );
 }
 
 #[tokio::test]
@@ -277,7 +310,10 @@ async fn dns_over_tls_failures_map_to_reasons() {
 #[tokio::test]
 async fn dns_over_https_failures_map_to_reasons() {
     let ca = TestCa::new();
-    let http_cases = [(Behaviour::NotFound, Reason::Status), (Behaviour::WrongContentType, Reason::DnsMalformed)];
+    let http_cases = [
+        (Behaviour::NotFound, Reason::Status),
+        (Behaviour::WrongContentType, Reason::DnsMalformed),
+    ];
     for (behaviour, reason) in BEHAVIOUR_CASES {
         let server = start_doh_server(&ca, behaviour).await;
         let observation = check_with_ca(&ca, server.address, "https", Some(behaviour)).await;
@@ -303,9 +339,10 @@ async fn dns_over_quic_failures_map_to_reasons() {
 #[tokio::test]
 async fn idle_connection_reports_timeout_not_reset() {
     let ca = TestCa::new();
-    for (behaviour, reason) in
-        [(Behaviour::Hang, Reason::DnsTimeout), (Behaviour::HangMidResponse, Reason::TimeoutTransfer)]
-    {
+    for (behaviour, reason) in [
+        (Behaviour::Hang, Reason::DnsTimeout),
+        (Behaviour::HangMidResponse, Reason::TimeoutTransfer),
+    ] {
         // QUIC uses the lower of the two peers' idle timeouts, so this also applies to the client.
         let mut transport = TransportConfig::default();
         let idle = std::time::Duration::from_millis(300).try_into().expect("an idle timeout");
@@ -392,7 +429,13 @@ async fn refused_connection_and_aborted_handshake_report_reasons() {
     })
     .await;
     for transport in ["tls", "https"] {
-        assert_failed(&check(address, transport, Some(Behaviour::Valid)).await, Reason::ConnectRefused);
-        assert_failed(&check(closing_server.address, transport, Some(Behaviour::Valid)).await, Reason::TlsReset);
+        assert_failed(
+            &check(address, transport, Some(Behaviour::Valid)).await,
+            Reason::ConnectRefused,
+        );
+        assert_failed(
+            &check(closing_server.address, transport, Some(Behaviour::Valid)).await,
+            Reason::TlsReset,
+        );
     }
 }

@@ -1,8 +1,13 @@
 //! Tests for DNS monitors that don't specify a server, and so use the host's name servers.
 
-use crate::probe::dns::{server_options, check_with, closed_port, dns_facts, valid_udp_response, valid_tcp_response, monitor};
+use crate::probe::dns::{
+    check_with, closed_port, dns_facts, monitor, server_options, valid_tcp_response,
+    valid_udp_response,
+};
 use crate::probe::name_server::{NameServer, dns_response, length_prefixed};
-use crate::support::serving::{check_id, context_with, egress_policy, assert_outcome, assert_failed};
+use crate::support::serving::{
+    assert_failed, assert_outcome, check_id, context_with, egress_policy,
+};
 use hickory_resolver::proto::op::{Message, ResponseCode};
 use hickory_resolver::proto::rr::rdata::{A, AAAA, CNAME, PTR};
 use hickory_resolver::proto::rr::{Name, RData, Record};
@@ -42,7 +47,8 @@ async fn system_servers_are_tried_in_order() {
     let (closed, _socket) = closed_port();
     for transport in ["udp", "tcp"] {
         let overrides = json!({ "dns": { "transport": transport }, "timeout": "2s" });
-        let observation = check_with(with_system_servers(&[closed, server.address]), overrides.clone()).await;
+        let observation =
+            check_with(with_system_servers(&[closed, server.address]), overrides.clone()).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(observation.address, Some(server.address));
         let observation = check_with(with_system_servers(&[closed]), overrides.clone()).await;
@@ -51,11 +57,18 @@ async fn system_servers_are_tried_in_order() {
         assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
     }
 
-    let observation = check_with(with_system_servers(&[silent.address, server.address]), json!({ "timeout": "3s" })).await;
+    let observation = check_with(
+        with_system_servers(&[silent.address, server.address]),
+        json!({ "timeout": "3s" }),
+    )
+    .await;
     assert_outcome(&observation, Outcome::Ok, None);
     assert_eq!(observation.address, Some(server.address));
-    let observation =
-        check_with(with_system_servers(&[silent.address, silent.address]), json!({ "timeout": "500ms" })).await;
+    let observation = check_with(
+        with_system_servers(&[silent.address, silent.address]),
+        json!({ "timeout": "500ms" }),
+    )
+    .await;
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 
     let only_v6 = json!({ "network": { "family": "ipv6" } });
@@ -88,9 +101,13 @@ async fn broken_system_servers_are_reported_as_agent_fault() {
         // A healthy second server must not hide that the responding server is broken.
         for servers in [vec![broken.address], vec![broken.address, healthy.address]] {
             for expect in [json!({}), json!({ "rcode": [code_name(code)] })] {
-                let observation = check_with(with_system_servers(&servers), json!({ "expect": expect })).await;
+                let observation =
+                    check_with(with_system_servers(&servers), json!({ "expect": expect })).await;
                 assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
-                assert!(observation.details.is_none() && observation.sample.is_empty(), "{observation:?}");
+                assert!(
+                    observation.details.is_none() && observation.sample.is_empty(),
+                    "{observation:?}"
+                );
             }
         }
     }
@@ -106,12 +123,20 @@ async fn error_rcode_is_target_failure_when_system_servers_are_healthy() {
         [(ResponseCode::Refused, Reason::DnsRefused), (ResponseCode::ServFail, Reason::DnsServfail)]
     {
         let server = NameServer::udp(move |query: &[u8]| {
-            if is_root_query(query) { valid_udp_response(query) } else { error_response(query, code) }
+            if is_root_query(query) {
+                valid_udp_response(query)
+            } else {
+                error_response(query, code)
+            }
         })
         .await;
         assert_failed(&check_with(with_system_servers(&[server.address]), json!({})).await, reason);
         let expected = json!({ "expect": { "rcode": [code_name(code)] } });
-        assert_outcome(&check_with(with_system_servers(&[server.address]), expected).await, Outcome::Ok, None);
+        assert_outcome(
+            &check_with(with_system_servers(&[server.address]), expected).await,
+            Outcome::Ok,
+            None,
+        );
     }
 }
 
@@ -130,9 +155,20 @@ async fn system_server_health_query_respects_check_timeout() {
 /// Asserts that the check was denied by policy and reveals nothing from the DNS response.
 fn assert_denied_without_leak(observation: &Observation) {
     assert_outcome(observation, Outcome::Policy, Some(Reason::PolicyAddress));
-    assert!(observation.details.is_none() && observation.sample.is_empty() && observation.body_bytes == 0, "{observation:?}");
-    assert!(observation.address.is_none() && !observation.message.contains("10.9."), "{observation:?}");
-    assert!(!observation.message.contains("fd00") && !observation.message.contains("inside"), "{observation:?}");
+    assert!(
+        observation.details.is_none()
+            && observation.sample.is_empty()
+            && observation.body_bytes == 0,
+        "{observation:?}"
+    );
+    assert!(
+        observation.address.is_none() && !observation.message.contains("10.9."),
+        "{observation:?}"
+    );
+    assert!(
+        !observation.message.contains("fd00") && !observation.message.contains("inside"),
+        "{observation:?}"
+    );
 }
 
 #[tokio::test]
@@ -166,9 +202,13 @@ async fn denied_addresses_are_not_disclosed() {
                 let mut overrides: Value = overrides;
                 overrides["dns"] = json!({ "record": record_type, "transport": transport });
                 println!("{case} over {transport}: {overrides}");
-                assert_denied_without_leak(&check_with(with_system_servers(&[server.address]), overrides.clone()).await);
+                assert_denied_without_leak(
+                    &check_with(with_system_servers(&[server.address]), overrides.clone()).await,
+                );
                 overrides["invert"] = json!(true);
-                assert_denied_without_leak(&check_with(with_system_servers(&[server.address]), overrides).await);
+                assert_denied_without_leak(
+                    &check_with(with_system_servers(&[server.address]), overrides).await,
+                );
             }
         }
 
@@ -176,7 +216,8 @@ async fn denied_addresses_are_not_disclosed() {
         // allows.
         let mut explicit_server = server_options(server.address, "udp");
         explicit_server["dns"]["record"] = json!(record_type);
-        let observation = check_with(crate::support::serving::loopback_settings(), explicit_server).await;
+        let observation =
+            check_with(crate::support::serving::loopback_settings(), explicit_server).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert!(!dns_facts(&observation).answers.is_empty(), "{observation:?}");
     }
@@ -200,12 +241,14 @@ async fn reverse_lookup_of_denied_address_is_rejected() {
 
     let ptr_monitor = |target: &str| json!({ "target": target, "dns": { "record": "PTR" } });
     for target in ["10.9.8.7", "fd00::1", "7.8.9.10.in-addr.arpa", "7.8.9.10.IN-ADDR.ARPA."] {
-        let observation = check_with(with_system_servers(&[server.address]), ptr_monitor(target)).await;
+        let observation =
+            check_with(with_system_servers(&[server.address]), ptr_monitor(target)).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
         assert!(observation.details.is_none() && observation.address.is_none(), "{observation:?}");
     }
     for target in ["192.0.2.1", "1.2.0.192.in-addr.arpa"] {
-        let observation = check_with(with_system_servers(&[server.address]), ptr_monitor(target)).await;
+        let observation =
+            check_with(with_system_servers(&[server.address]), ptr_monitor(target)).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(dns_facts(&observation).answers, ["inside.test."]);
     }

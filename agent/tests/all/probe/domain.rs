@@ -1,6 +1,8 @@
 //! Tests the domain probe against a mock registry that serves recorded RDAP responses.
 
-use crate::support::serving::{Server, http_response, check, check_id, assert_outcome, assert_failed, loopback_settings};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, check_id, http_response, loopback_settings,
+};
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -21,17 +23,22 @@ async fn check_domain(name: &str, expiry: &str, threshold_days: (u32, u32)) -> O
             "GET /com/v1/domain/google.com HTTP/1.1" => {
                 http_response("200 OK", "Content-Type: application/rdap+json\r\n", &body)
             }
-            "GET /com/v1/domain/busy.com HTTP/1.1" => http_response("429 Too Many Requests", "", ""),
-            "GET /com/v1/domain/silent.com HTTP/1.1" => http_response("200 OK", "", r#"{"events":[]}"#),
-            "GET /com/v1/domain/held.com HTTP/1.1" => {
-                http_response("200 OK", "", &body.replace("client delete prohibited", "client hold"))
+            "GET /com/v1/domain/busy.com HTTP/1.1" => {
+                http_response("429 Too Many Requests", "", "")
             }
+            "GET /com/v1/domain/silent.com HTTP/1.1" => {
+                http_response("200 OK", "", r#"{"events":[]}"#)
+            }
+            "GET /com/v1/domain/held.com HTTP/1.1" => http_response(
+                "200 OK",
+                "",
+                &body.replace("client delete prohibited", "client hold"),
+            ),
             _ => http_response("404 Not Found", "", r#"{"errorCode":404}"#),
         })
         .await;
 
-    let options =
-        json!({ "server": server.url("/com/v1/"), "expect_days": threshold_days.0, "warn_days": threshold_days.1 });
+    let options = json!({ "server": server.url("/com/v1/"), "expect_days": threshold_days.0, "warn_days": threshold_days.1 });
     check(name, json!({ "kind": "domain", "interval": "1h", "domain": options })).await
 }
 
@@ -40,12 +47,16 @@ async fn expiring_registration_degrades_or_fails_check() {
     let far_future = "2998-09-14T04:00:00Z";
     let observation = check_domain("www.Google.com", far_future, (7, 30)).await;
     assert_outcome(&observation, Outcome::Ok, None);
-    let details = serde_json::to_value(observation.details.as_ref().expect("details")).expect("JSON");
+    let details =
+        serde_json::to_value(observation.details.as_ref().expect("details")).expect("JSON");
     assert_eq!(details["domain"]["expires"], far_future);
     assert!(details["domain"]["days_left"].as_i64() > Some(300_000), "{details}");
 
     let expiry_reason = Some(Reason::Of(&domain::EXPIRING));
-    assert_failed(&check_domain("google.com", "2020-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::EXPIRING));
+    assert_failed(
+        &check_domain("google.com", "2020-09-14T04:00:00Z", (7, 30)).await,
+        Reason::Of(&domain::EXPIRING),
+    );
     // This expiry date is within the ten-year warning threshold.
     assert_outcome(
         &check_domain("google.com", "2028-09-13T23:00:00-05:00", (0, 3_650)).await,
@@ -57,28 +68,44 @@ async fn expiring_registration_degrades_or_fails_check() {
 #[tokio::test]
 async fn registry_errors_are_not_domain_failures() {
     let far_future = "2998-09-14T04:00:00Z";
-    assert_failed(&check_domain("nobody.com", far_future, (7, 30)).await, Reason::Of(&domain::NOT_REGISTERED));
+    assert_failed(
+        &check_domain("nobody.com", far_future, (7, 30)).await,
+        Reason::Of(&domain::NOT_REGISTERED),
+    );
     for name in ["busy.com", "silent.com"] {
-        assert_eq!(check_domain(name, far_future, (7, 30)).await.outcome, Outcome::Unsupported, "{name}");
+        assert_eq!(
+            check_domain(name, far_future, (7, 30)).await.outcome,
+            Outcome::Unsupported,
+            "{name}"
+        );
     }
 }
 
 #[tokio::test]
 async fn domain_on_hold_fails() {
-    assert_failed(&check_domain("held.com", "2998-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::SUSPENDED));
+    assert_failed(
+        &check_domain("held.com", "2998-09-14T04:00:00Z", (7, 30)).await,
+        Reason::Of(&domain::SUSPENDED),
+    );
 }
 
 #[tokio::test]
 async fn missing_expiry_date_passes_only_without_thresholds() {
     let observation = check_domain("silent.com", "", (7, 30)).await;
-    assert!(observation.message.starts_with("silent.com is registered, but"), "{}", observation.message);
+    assert!(
+        observation.message.starts_with("silent.com is registered, but"),
+        "{}",
+        observation.message
+    );
     assert_outcome(&check_domain("silent.com", "", (0, 0)).await, Outcome::Ok, None);
 }
 
 #[tokio::test]
 async fn registry_is_discovered_from_bootstrap_list() {
-    let registry =
-        Server::with_handler(|_| http_response("200 OK", "", &RDAP_RESPONSE.replace("2028", "2998"))).await;
+    let registry = Server::with_handler(|_| {
+        http_response("200 OK", "", &RDAP_RESPONSE.replace("2028", "2998"))
+    })
+    .await;
     let list = json!({ "services": [[["invalid"], [registry.url("/rdap/")]]] }).to_string();
     let iana = Server::with_handler(move |_| http_response("200 OK", "", &list)).await;
     let spec = br#"{ "name": "a", "kind": "domain", "target": "shop.invalid", "interval": "1h" }"#;
@@ -86,8 +113,8 @@ async fn registry_is_discovered_from_bootstrap_list() {
     for (registries, outcome) in
         [(None, Outcome::Unsupported), (Some(iana.url("/dns.json")), Outcome::Ok)]
     {
-        let context =
-            ProbeContext::new(ProbeSettings { registries, ..loopback_settings() }).expect("a context");
+        let context = ProbeContext::new(ProbeSettings { registries, ..loopback_settings() })
+            .expect("a context");
         assert_eq!(probe::run(&context, &spec, &check_id()).await.outcome, outcome);
     }
 }

@@ -3,8 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::serving::{
-    FakeResolver, Server, http_response, check, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response,
-    read_request,
+    FakeResolver, Server, assert_failed, assert_outcome, check, check_id, context_with,
+    http_response, loopback_settings, monitor, ok_response, read_request,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -36,23 +36,31 @@ async fn start_servers() -> (Server, String) {
 #[tokio::test]
 async fn partial_address_failure_degrades_check() {
     let (_healthy, target) = start_servers().await;
-    let resolver = FakeResolver::from_entries(&[("shop.test", &[&["127.0.0.1", "127.0.0.3", "127.0.0.2"]])]);
+    let resolver =
+        FakeResolver::from_entries(&[("shop.test", &[&["127.0.0.1", "127.0.0.3", "127.0.0.2"]])]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
     let spec = monitor(&target, json!({ "network": { "each_address": true } }));
     let observation = probe::run(&context, &spec, &check_id()).await;
     assert_outcome(&observation, Outcome::Degraded, Some(Reason::SomeAddresses));
-    assert!(observation.message.starts_with("2 of 3 addresses fail (127.0.0.2, 127.0.0.3): "), "{observation:?}");
+    assert!(
+        observation.message.starts_with("2 of 3 addresses fail (127.0.0.2, 127.0.0.3): "),
+        "{observation:?}"
+    );
     assert_eq!(failures(&observation), [("127.0.0.2", "connect_refused"), ("127.0.0.3", "status")]);
 }
 
 #[tokio::test]
 async fn check_fails_only_when_all_addresses_fail() {
     let (_healthy, target) = start_servers().await;
-    let with_addresses = |addresses| json!({ "network": { "each_address": true, "addresses": addresses } });
+    let with_addresses =
+        |addresses| json!({ "network": { "each_address": true, "addresses": addresses } });
     assert_outcome(&check(&target, with_addresses(json!(["127.0.0.1"]))).await, Outcome::Ok, None);
     let observation = check(&target, with_addresses(json!(["127.0.0.3", "127.0.0.2"]))).await;
     assert_failed(&observation, Reason::ConnectRefused);
-    assert!(observation.message.ends_with("; all 2 addresses fail (127.0.0.2, 127.0.0.3)"), "{observation:?}");
+    assert!(
+        observation.message.ends_with("; all 2 addresses fail (127.0.0.2, 127.0.0.3)"),
+        "{observation:?}"
+    );
     let denied = check(&target, with_addresses(json!(["127.0.0.1", "10.0.0.1"]))).await;
     assert_outcome(&denied, Outcome::Policy, Some(Reason::PolicyAddress));
 }
@@ -68,7 +76,9 @@ async fn failed_address_is_recorded_after_successful_fallback() {
 
 #[tokio::test]
 async fn failure_includes_redacted_node_header() {
-    let server = Server::with_response(http_response("502 Bad", "X-Served-By: web-3 k4Jq81Lm\r\n", "")).await;
+    let server =
+        Server::with_response(http_response("502 Bad", "X-Served-By: web-3 k4Jq81Lm\r\n", ""))
+            .await;
     let http = json!({ "node_header": "x-served-BY", "auth": { "bearer": "k4Jq81Lm" } });
     let observation = check(&server.url("/"), json!({ "http": http })).await;
     assert!(observation.message.ends_with("; answered by web-3 ***"), "{observation:?}");

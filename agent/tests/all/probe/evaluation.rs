@@ -1,15 +1,22 @@
 //! Tests each response expectation, and the order in which expectations are evaluated.
 
-use crate::support::serving::{Server, http_response, check, assert_outcome, assert_failed, ok_response};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, http_response, ok_response,
+};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 
 #[tokio::test]
 async fn forbidden_text_and_body_regex_are_evaluated() {
     let server = Server::with_response(ok_response("state: up, errors: 12")).await;
-    let check_expecting = async |expect: Value| check(&server.url("/"), json!({ "expect": expect })).await;
+    let check_expecting =
+        async |expect: Value| check(&server.url("/"), json!({ "expect": expect })).await;
     assert_outcome(&check_expecting(json!({ "body_without": "down" })).await, Outcome::Ok, None);
-    assert_outcome(&check_expecting(json!({ "body_regex": "errors: [0-9]+$" })).await, Outcome::Ok, None);
+    assert_outcome(
+        &check_expecting(json!({ "body_regex": "errors: [0-9]+$" })).await,
+        Outcome::Ok,
+        None,
+    );
 
     let forbidden = check_expecting(json!({ "body_without": "errors" })).await;
     assert_failed(&forbidden, Reason::Body);
@@ -20,17 +27,24 @@ async fn forbidden_text_and_body_regex_are_evaluated() {
     assert_failed(&unmatched, Reason::Body);
     assert_eq!(unmatched.message, r#"the body does not match "errors: [0-9]$""#);
 
-    let combined = json!({ "body": "state", "body_without": "down", "body_regex": "^state: (up|ok)" });
+    let combined =
+        json!({ "body": "state", "body_without": "down", "body_regex": "^state: (up|ok)" });
     assert_outcome(&check_expecting(combined).await, Outcome::Ok, None);
 }
 
 #[tokio::test]
 async fn expected_header_must_be_present_and_match() {
-    let server = Server::with_response(http_response("200 OK", "X-Cache: MISS\r\nX-Cache: HIT\r\n", "")).await;
+    let server =
+        Server::with_response(http_response("200 OK", "X-Cache: MISS\r\nX-Cache: HIT\r\n", ""))
+            .await;
     let check_headers = async |headers: Value| {
         check(&server.url("/"), json!({ "expect": { "headers": headers } })).await
     };
-    assert_outcome(&check_headers(json!({ "X-Cache": "^HIT$", "content-length": "." })).await, Outcome::Ok, None);
+    assert_outcome(
+        &check_headers(json!({ "X-Cache": "^HIT$", "content-length": "." })).await,
+        Outcome::Ok,
+        None,
+    );
 
     let missing = check_headers(json!({ "ETag": "." })).await;
     assert_failed(&missing, Reason::Header);
@@ -45,7 +59,8 @@ async fn expected_header_must_be_present_and_match() {
 async fn assertions_can_access_response_fields() {
     let body = r#"{"status": "degraded", "queue": {"length": 7}}"#;
     let server = Server::with_response(http_response("201 Made", "Server: test\r\n", body)).await;
-    let check_assertion = async |source: &str| check(&server.url("/"), json!({ "assert": [source] })).await;
+    let check_assertion =
+        async |source: &str| check(&server.url("/"), json!({ "assert": [source] })).await;
     for source in [
         r#"response.status == 201 && response.version == "1.1" && response.size == 46"#,
         r#"response.json().queue.length < 10 && response.headers["server"] == "test""#,
@@ -64,7 +79,8 @@ async fn assertions_can_access_response_fields() {
     assert_eq!(observation.sample, body.as_bytes());
 
     let html_server = Server::with_response(ok_response("<html>")).await;
-    let observation = check(&html_server.url("/"), json!({ "assert": ["response.json().a == 1"] })).await;
+    let observation =
+        check(&html_server.url("/"), json!({ "assert": ["response.json().a == 1"] })).await;
     assert_failed(&observation, Reason::Assertion);
     assert!(observation.message.contains("the body is not JSON"), "{}", observation.message);
 }
@@ -72,7 +88,8 @@ async fn assertions_can_access_response_fields() {
 /// Fixes one expectation at a time, and checks that the first remaining failure is reported.
 #[tokio::test]
 async fn expectations_are_evaluated_in_order() {
-    let server = Server::with_response(http_response("500 Oh no", "Server: test\r\n", "text")).await;
+    let server =
+        Server::with_response(http_response("500 Oh no", "Server: test\r\n", "text")).await;
     let mut expect = json!({
         "headers": { "server": "^other$" }, "body": "other", "body_without": "text",
         "body_regex": "other",

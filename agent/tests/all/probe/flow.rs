@@ -1,6 +1,8 @@
 //! Tests the flow probe against a mock shop.
 
-use crate::support::serving::{Server, http_response, check, assert_outcome, assert_failed, header};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, header, http_response,
+};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 
@@ -8,12 +10,15 @@ use serde_json::{Value, json};
 async fn start_shop() -> Server {
     Server::with_handler(|request| {
         let request_line = request.lines().next().unwrap_or_default();
-        let is_logged_in = header(request, "cookie").is_some_and(|cookie| cookie.contains("sid=s3cret-1"))
+        let is_logged_in = header(request, "cookie")
+            .is_some_and(|cookie| cookie.contains("sid=s3cret-1"))
             && header(request, "authorization").as_deref() == Some("Bearer s3cret/2");
         match request_line {
-            "POST /login HTTP/1.1" if request.contains(r#"{"name":"ann"}"#) => {
-                http_response("200 OK", "Set-Cookie: sid=s3cret-1; Path=/\r\n", r#"{"token": "s3cret/2"}"#)
-            }
+            "POST /login HTTP/1.1" if request.contains(r#"{"name":"ann"}"#) => http_response(
+                "200 OK",
+                "Set-Cookie: sid=s3cret-1; Path=/\r\n",
+                r#"{"token": "s3cret/2"}"#,
+            ),
             _ if !is_logged_in => http_response("401 Unauthorized", "", "who are you?"),
             "GET /orders/s3cret%2F2?x=1 HTTP/1.1" => http_response("200 OK", "", r#"{"id": 7}"#),
             _ => http_response("500 Oops", "", "s3cret/2 is broken"),
@@ -26,7 +31,8 @@ async fn run_after_login(server: &Server, mut steps: Value) -> Observation {
     let sign_in = json!({ "name": "sign in", "method": "POST", "path": "/login", "body": "{\"name\":\"ann\"}",
         "take": { "token": "response.json().token" } });
     steps.as_array_mut().expect("steps").insert(0, sign_in);
-    let observation = check(&server.url("/"), json!({ "kind": "flow", "flow": { "steps": steps } })).await;
+    let observation =
+        check(&server.url("/"), json!({ "kind": "flow", "flow": { "steps": steps } })).await;
     assert!(!format!("{observation:?}").contains("s3cret"), "{observation:?}");
     observation
 }
@@ -45,9 +51,11 @@ async fn flow_passes_cookies_and_values_between_steps() {
     let server = start_shop().await;
     let order =
         json!({ "assert": ["response.json().id == 7"], "take": { "id": "response.json().id" } });
-    let observation = run_after_login(&server, json!([step("order", "/orders/{{token}}?x=1", order)])).await;
+    let observation =
+        run_after_login(&server, json!([step("order", "/orders/{{token}}?x=1", order)])).await;
     assert_outcome(&observation, Outcome::Ok, None);
-    let details = serde_json::to_value(observation.details.as_ref().expect("details")).expect("JSON");
+    let details =
+        serde_json::to_value(observation.details.as_ref().expect("details")).expect("JSON");
     assert_eq!(details["flow"]["passed"], 2, "{details}");
 }
 
@@ -91,18 +99,45 @@ async fn assertion_messages_redact_received_secrets() {
         let body = json!({ "token": secret, "padded": format!("{}{secret}", ".".repeat(55)),
             "encoded": secret.replace('/', "%2F"), "end": secret[length - length.min(40)..] });
         let cookie = format!("Set-Cookie: sid={secret}\r\n");
-        let cookie_server = Server::with_handler(move |_| http_response("200 OK", &cookie, "{}")).await;
-        let server = Server::with_handler(move |_| http_response("200 OK", "", &body.to_string())).await;
-        let overwrite_step = json!({ "name": "c", "path": "/", "take": { "token": "response.status" } });
+        let cookie_server =
+            Server::with_handler(move |_| http_response("200 OK", &cookie, "{}")).await;
+        let server =
+            Server::with_handler(move |_| http_response("200 OK", "", &body.to_string())).await;
+        let overwrite_step =
+            json!({ "name": "c", "path": "/", "take": { "token": "response.status" } });
         for (server, steps) in [
             (&server, json!([extract_step(token), assert_step(is_empty, json!({}))])),
             (&server, json!([extract_step(token), assert_step(padded, json!({}))])),
-            (&server, json!([extract_step(token), assert_step("response.json().encoded == \"\"", json!({}))])),
-            (&server, json!([extract_step(token), assert_step("response.json().end == \"\"", json!({}))])),
-            (&server, json!([extract_step(&format!("\"Key \" + {token}")), assert_step(is_empty, json!({}))])),
-            (&server, json!([extract_step(token), overwrite_step, assert_step(is_empty, json!({}))])),
-            (&server, json!([assert_step(is_empty, json!({ "a": "response.json().b", "token": token }))])),
-            (&cookie_server, json!([assert_step("response.headers[\"set-cookie\"] == \"\"", json!({}))])),
+            (
+                &server,
+                json!([
+                    extract_step(token),
+                    assert_step("response.json().encoded == \"\"", json!({}))
+                ]),
+            ),
+            (
+                &server,
+                json!([extract_step(token), assert_step("response.json().end == \"\"", json!({}))]),
+            ),
+            (
+                &server,
+                json!([
+                    extract_step(&format!("\"Key \" + {token}")),
+                    assert_step(is_empty, json!({}))
+                ]),
+            ),
+            (
+                &server,
+                json!([extract_step(token), overwrite_step, assert_step(is_empty, json!({}))]),
+            ),
+            (
+                &server,
+                json!([assert_step(is_empty, json!({ "a": "response.json().b", "token": token }))]),
+            ),
+            (
+                &cookie_server,
+                json!([assert_step("response.headers[\"set-cookie\"] == \"\"", json!({}))]),
+            ),
         ] {
             let flow = json!({ "kind": "flow", "flow": { "steps": steps } });
             let observation = check(&server.url("/"), flow).await;

@@ -1,6 +1,8 @@
 //! Tests for flow steps that follow links, validate schemas and record response samples.
 
-use crate::support::serving::{Server, http_response, check, assert_outcome, assert_failed, header, ok_response};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, header, http_response, ok_response,
+};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 
@@ -27,7 +29,9 @@ const NEXT_PAGE_LINK: &str = "?after=a%3D&b=c/d";
 
 #[tokio::test]
 async fn link_is_requested_without_re_encoding() {
-    for link in [NEXT_PAGE_LINK, "orders?after=a%3D&b=c/d", "http://OWN/v2/orders?after=a%3D&b=c/d#top"] {
+    for link in
+        [NEXT_PAGE_LINK, "orders?after=a%3D&b=c/d", "http://OWN/v2/orders?after=a%3D&b=c/d#top"]
+    {
         assert_outcome(
             &follow_link(link, json!({ "assert": ["response.json() == [3]"] })).await,
             Outcome::Ok,
@@ -47,7 +51,11 @@ async fn cross_origin_link_is_not_followed() {
     ] {
         let observation = follow_link(link, json!({})).await;
         assert_failed(&observation, Reason::Assertion);
-        assert!(observation.message.starts_with("step 2, second: not sent"), "{}", observation.message);
+        assert!(
+            observation.message.starts_with("step 2, second: not sent"),
+            "{}",
+            observation.message
+        );
     }
 }
 
@@ -56,8 +64,13 @@ async fn schema_warning_degrades_flow_without_stopping_it() {
     let warn = json!({ "schema": { "type": "object" } });
     let observation = follow_link(NEXT_PAGE_LINK, json!({ "warn": warn })).await;
     assert_outcome(&observation, Outcome::Degraded, Some(Reason::Schema));
-    assert_eq!((observation.details.expect("details").steps.len(), &observation.sample[..]), (3, &b"[3]"[..]));
-    let failed_extraction = follow_link(NEXT_PAGE_LINK, json!({ "warn": warn, "take": { "a": "response.json()[1]" } })).await;
+    assert_eq!(
+        (observation.details.expect("details").steps.len(), &observation.sample[..]),
+        (3, &b"[3]"[..])
+    );
+    let failed_extraction =
+        follow_link(NEXT_PAGE_LINK, json!({ "warn": warn, "take": { "a": "response.json()[1]" } }))
+            .await;
     assert_failed(&failed_extraction, Reason::Assertion);
 }
 

@@ -1,6 +1,8 @@
 //! Tests for cross-host steps, retries, clean-up, placeholders, schemas and measurements in flows.
 
-use crate::support::serving::{Server, http_response, check, assert_outcome, assert_failed, header, ok_response};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, header, http_response, ok_response,
+};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
@@ -15,10 +17,10 @@ async fn counting_server() -> (Server, RequestLog) {
         let mut log = log.lock().expect("the log");
         log.push(request.to_owned());
         if request.contains("/broken") {
-http_response("500 Oops", "", "")
-} else {
-ok_response(&json!({ "count": log.len(), "price": "2.5" }).to_string())
-}
+            http_response("500 Oops", "", "")
+        } else {
+            ok_response(&json!({ "count": log.len(), "price": "2.5" }).to_string())
+        }
     })
     .await;
     (server, requests)
@@ -54,7 +56,11 @@ async fn credentials_are_scoped_to_each_host() {
         None,
     );
     let auth_headers = |log: &RequestLog| {
-        log.lock().unwrap().iter().map(|request| header(request, "authorization")).collect::<Vec<_>>()
+        log.lock()
+            .unwrap()
+            .iter()
+            .map(|request| header(request, "authorization"))
+            .collect::<Vec<_>>()
     };
     assert_eq!(auth_headers(&target_log), vec![Some("Bearer own".to_owned()); 2]);
     assert_eq!(auth_headers(&other_log), [None, Some("Bearer other-1".to_owned())]);
@@ -68,7 +74,10 @@ async fn step_repeats_until_condition_is_met() {
     assert_eq!(requested_paths(&log).len(), 3);
     let observation = run_flow(&server, steps(0), json!({ "timeout": "1s" })).await;
     assert_failed(&observation, Reason::Assertion);
-    assert!(observation.message.contains("`response.json().count == 0` is false"), "{observation:?}");
+    assert!(
+        observation.message.contains("`response.json().count == 0` is false"),
+        "{observation:?}"
+    );
 }
 
 #[tokio::test]
@@ -121,7 +130,8 @@ async fn schema_violation_still_records_measurements() {
     let schema = json!({ "schema": { "properties": { "price": { "type": "number" } } } });
     let measure = json!({ "price": "response.json().price", "absent": "response.json().absent" });
     for (section, outcome) in [("warn", Outcome::Degraded), ("expect", Outcome::Fail)] {
-        let observation = check(&server.url("/"), json!({ section: schema, "measure": measure })).await;
+        let observation =
+            check(&server.url("/"), json!({ section: schema, "measure": measure })).await;
         assert_outcome(&observation, outcome, Some(Reason::Schema));
         assert_eq!(json!(observation.details.unwrap().measurements), json!({ "price": 2.5 }));
     }
@@ -129,7 +139,8 @@ async fn schema_violation_still_records_measurements() {
 
 #[tokio::test]
 async fn expected_redirect_is_not_followed() {
-    let server = Server::with_response(http_response("303 See Other", "Location: /again\r\n", "")).await;
+    let server =
+        Server::with_response(http_response("303 See Other", "Location: /again\r\n", "")).await;
     assert_outcome(
         &run_flow(&server, json!([{ "name": "a", "path": "/", "status": "303" }]), json!({})).await,
         Outcome::Ok,

@@ -1,12 +1,13 @@
 //! Tests that failed checks record the response headers, with cookies and secrets removed.
 
-use crate::support::serving::{Server, http_response, check, header};
+use crate::support::serving::{Server, check, header, http_response};
 use hyperverge_protocol::outcome::{Details, Observation};
 use serde_json::json;
 
 /// Returns the recorded headers as the control plane would receive them.
 fn recorded_headers(observation: &Observation) -> Vec<String> {
-    let round_tripped = observation.details.as_ref().map(|details| Details::from_wire(&details.to_wire()));
+    let round_tripped =
+        observation.details.as_ref().map(|details| Details::from_wire(&details.to_wire()));
     let headers = round_tripped.and_then(|details| details.http).unwrap_or_default().headers;
     headers.into_iter().map(|entry| format!("{}: {}", entry.name, entry.value)).collect()
 }
@@ -35,7 +36,9 @@ async fn headers_are_recorded_only_for_failed_checks() {
 
 #[tokio::test]
 async fn redirect_loop_records_location_header() {
-    let server = Server::with_response(http_response("302 Found", "Location: /login?next=s3cret\r\n", "")).await;
+    let server =
+        Server::with_response(http_response("302 Found", "Location: /login?next=s3cret\r\n", ""))
+            .await;
     let observation = check(&server.url("/"), json!({})).await;
     assert_eq!(recorded_headers(&observation)[0], "location: /login\u{2026}");
 }

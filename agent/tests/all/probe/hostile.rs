@@ -1,8 +1,8 @@
 //! Tests against HTTP/1 servers that refuse connections, reset, hang, flood or send invalid data.
 
 use crate::support::serving::{
-    Server, http_response, check, check_id, test_context, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response,
-    read_request,
+    Server, assert_failed, assert_outcome, check, check_id, context_with, http_response,
+    loopback_settings, monitor, ok_response, read_request, test_context,
 };
 use futures_util::future::BoxFuture;
 use hyperverge_agent::clock::monotonic;
@@ -98,7 +98,8 @@ async fn disconnect_before_response_reports_reset_processing() {
     .await;
     assert_failed(&check(&resetting_server.url("/"), json!({})).await, Reason::ResetProcessing);
 
-    let immediate_reset_server = Server::spawn(|stream| async move { reset_on_close(&stream) }).await;
+    let immediate_reset_server =
+        Server::spawn(|stream| async move { reset_on_close(&stream) }).await;
     let observation = check(&immediate_reset_server.url("/"), json!({})).await;
     assert!(
         matches!(observation.reason, Some(Reason::ResetProcessing | Reason::ConnectReset)),
@@ -242,7 +243,12 @@ async fn malformed_headers_are_tolerated() {
         ": no name\r\n",
         " folded, but what?\r\n",
     ] {
-        let server = Server::with_response(http_response("200 OK", &format!("{malformed}X-Next: 1\r\n"), "fine")).await;
+        let server = Server::with_response(http_response(
+            "200 OK",
+            &format!("{malformed}X-Next: 1\r\n"),
+            "fine",
+        ))
+        .await;
         let overrides = json!({ "expect": { "body": "fine", "headers": { "x-next": "1" } } });
         assert_outcome(&check(&server.url("/"), overrides).await, Outcome::Ok, None);
     }
@@ -287,8 +293,12 @@ impl Resolve for HangingResolver {
 
 #[tokio::test]
 async fn stalled_dns_and_tls_report_phase_timeouts() {
-    let context = context_with(ProbeSettings { resolver: Some(Arc::new(HangingResolver)), ..loopback_settings() });
-    let observation = probe::run(&context, &monitor("http://a.test/", short_timeout()), &check_id()).await;
+    let context = context_with(ProbeSettings {
+        resolver: Some(Arc::new(HangingResolver)),
+        ..loopback_settings()
+    });
+    let observation =
+        probe::run(&context, &monitor("http://a.test/", short_timeout()), &check_id()).await;
     assert_failed(&observation, Reason::TimeoutResolve);
     assert!(observation.phases.resolve.is_some() && observation.phases.connect.is_none());
 
@@ -325,8 +335,10 @@ async fn hung_target_does_not_delay_other_checks() {
     let hung_server = send_then_hang("").await;
     let healthy_server = Server::with_response(ok_response("")).await;
     let context = test_context();
-    let prepared =
-        Arc::new(PreparedMonitor::new(&context, &monitor(&hung_server.url("/"), json!({ "timeout": "20s" }))));
+    let prepared = Arc::new(PreparedMonitor::new(
+        &context,
+        &monitor(&hung_server.url("/"), json!({ "timeout": "20s" })),
+    ));
     let hung_checks: Vec<_> = (0..200)
         .map(|_| {
             let prepared = Arc::clone(&prepared);
@@ -367,8 +379,12 @@ proptest! {
 async fn unexpected_protocol_switch_fails_check() {
     let server = Server::with_response("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await;
     let observation = check(&server.url("/"), json!({})).await;
-    assert!(matches!(observation.reason, Some(Reason::HttpVersion | Reason::HttpMalformed)), "{observation:?}");
-    let server = Server::with_response(http_response("101 Switching Protocols", "Upgrade: x\r\n", "")).await;
+    assert!(
+        matches!(observation.reason, Some(Reason::HttpVersion | Reason::HttpMalformed)),
+        "{observation:?}"
+    );
+    let server =
+        Server::with_response(http_response("101 Switching Protocols", "Upgrade: x\r\n", "")).await;
     assert_failed(&check(&server.url("/"), json!({})).await, Reason::Status);
 }
 

@@ -1,6 +1,6 @@
 //! Frame-level tests against HTTP/2 servers that hang, reset, flood or send invalid data.
 
-use crate::support::serving::{Server, check, assert_outcome, assert_failed};
+use crate::support::serving::{Server, assert_failed, assert_outcome, check};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -77,7 +77,9 @@ async fn scripted_server(chunks: Vec<Vec<u8>>, after_send: AfterSend) -> Server 
                     drop(stream.shutdown().await);
                     while stream.read(&mut request).await.is_ok_and(|read| read > 0) {}
                 }
-                AfterSend::Hang => while stream.read(&mut request).await.is_ok_and(|read| read > 0) {},
+                AfterSend::Hang => {
+                    while stream.read(&mut request).await.is_ok_and(|read| read > 0) {}
+                }
                 AfterSend::Repeat => {
                     let (mut reader, mut writer) = stream.into_split();
                     let reading =
@@ -92,7 +94,11 @@ async fn scripted_server(chunks: Vec<Vec<u8>>, after_send: AfterSend) -> Server 
     .await
 }
 
-async fn check_script(chunks: Vec<Vec<u8>>, after_send: AfterSend, overrides: Value) -> Observation {
+async fn check_script(
+    chunks: Vec<Vec<u8>>,
+    after_send: AfterSend,
+    overrides: Value,
+) -> Observation {
     let server = scripted_server(chunks, after_send).await;
     let mut spec = json!({ "http": { "version": "2" } });
     for (key, value) in overrides.as_object().expect("an object") {
@@ -107,7 +113,13 @@ async fn valid_frame_sequences_succeed() {
     let content_length = literal_header("content-length", "8");
     for chunks in [
         vec![settings_frame(), headers_frame(0, &[]), data_frame(END_STREAM, b"all good")],
-        vec![settings_frame(), headers_frame(0, &content_length), data_frame(0, b"all "), data_frame(0, b"good"), data_frame(END_STREAM, b"")],
+        vec![
+            settings_frame(),
+            headers_frame(0, &content_length),
+            data_frame(0, b"all "),
+            data_frame(0, b"good"),
+            data_frame(END_STREAM, b""),
+        ],
         vec![settings_frame(), headers_frame(0, &[]), data_frame(0, b"all good"), trailers],
         vec![
             settings_frame(),
@@ -125,7 +137,12 @@ async fn valid_frame_sequences_succeed() {
         assert_eq!(observation.body_bytes, 8);
     }
 
-    let empty_body = check_script(vec![settings_frame(), headers_frame(END_STREAM, &[])], AfterSend::Hang, json!({})).await;
+    let empty_body = check_script(
+        vec![settings_frame(), headers_frame(END_STREAM, &[])],
+        AfterSend::Hang,
+        json!({}),
+    )
+    .await;
     assert_outcome(&empty_body, Outcome::Ok, None);
 }
 
@@ -177,8 +194,18 @@ async fn aborted_request_reports_reason() {
         (vec![settings_frame(), goaway], Reason::ResetProcessing),
         (vec![settings_frame(), reset(0xd)], Reason::HttpVersion),
         (vec![settings_frame(), headers_frame(0, &[]), partial_body()], Reason::ResetTransfer),
-        (vec![settings_frame(), headers_frame(0, &[]), partial_body(), reset(2)], Reason::ResetTransfer),
-        (vec![settings_frame(), headers_frame(0, &content_length), data_frame(END_STREAM, b"half")], Reason::ResetTransfer),
+        (
+            vec![settings_frame(), headers_frame(0, &[]), partial_body(), reset(2)],
+            Reason::ResetTransfer,
+        ),
+        (
+            vec![
+                settings_frame(),
+                headers_frame(0, &content_length),
+                data_frame(END_STREAM, b"half"),
+            ],
+            Reason::ResetTransfer,
+        ),
     ] {
         let observation = check_script(chunks, AfterSend::Close, json!({})).await;
         assert_failed(&observation, reason);
@@ -193,9 +220,13 @@ async fn stalled_server_times_out_in_current_phase() {
         (vec![settings_frame()], Reason::TimeoutProcessing),
         (vec![settings_frame(), frame(HEADERS, 0, 1, &[0x88])], Reason::TimeoutProcessing),
         (vec![settings_frame(), headers_frame(0, &[])], Reason::TimeoutTransfer),
-        (vec![settings_frame(), headers_frame(0, &content_length), data_frame(0, b"half")], Reason::TimeoutTransfer),
+        (
+            vec![settings_frame(), headers_frame(0, &content_length), data_frame(0, b"half")],
+            Reason::TimeoutTransfer,
+        ),
     ] {
-        let observation = check_script(chunks, AfterSend::Hang, json!({ "timeout": "300ms" })).await;
+        let observation =
+            check_script(chunks, AfterSend::Hang, json!({ "timeout": "300ms" })).await;
         assert_failed(&observation, reason);
         assert!(observation.phases.processing.is_some(), "{observation:?}");
     }
@@ -250,7 +281,8 @@ async fn frame_flood_before_response_is_rejected() {
             chunks.push(unfinished_headers.clone());
         }
         chunks.push(flood);
-        let observation = check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
+        let observation =
+            check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
         // The reason depends on whether the meter's limit or h2's limit is reached first.
         assert!(
             matches!(observation.reason, Some(Reason::HttpHeadersTooLarge | Reason::HttpMalformed)),
@@ -280,7 +312,12 @@ async fn hpack_bomb_is_rejected() {
 #[tokio::test]
 async fn frame_flood_during_body_is_rejected() {
     let check_flood = |flood: Vec<u8>| async {
-        check_script(vec![settings_frame(), headers_frame(0, &[]), flood], AfterSend::Repeat, json!({ "timeout": "30s" })).await
+        check_script(
+            vec![settings_frame(), headers_frame(0, &[]), flood],
+            AfterSend::Repeat,
+            json!({ "timeout": "30s" }),
+        )
+        .await
     };
 
     // This exceeds the flow control window (RFC 9113, section 6.9.1).

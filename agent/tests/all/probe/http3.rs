@@ -2,7 +2,8 @@
 
 use crate::support::certificates::{TestCa, leaf_params, quic_config, self_signed_der};
 use crate::support::serving::{
-    FakeResolver, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, roots_with_pem,
+    FakeResolver, assert_failed, assert_outcome, check_id, context_with, loopback_settings,
+    monitor, roots_with_pem,
 };
 use futures_util::future::BoxFuture;
 use hyperverge_agent::probe::{self, ProbeSettings};
@@ -41,7 +42,11 @@ impl Server {
         Self::with_config(tls, TransportConfig::default(), handler)
     }
 
-    fn with_config(tls: rustls::ServerConfig, transport: TransportConfig, handler: Handler) -> Self {
+    fn with_config(
+        tls: rustls::ServerConfig,
+        transport: TransportConfig,
+        handler: Handler,
+    ) -> Self {
         let tls = QuicServerConfig::try_from(tls).expect("a configuration");
         let local = "127.0.0.1:0".parse().expect("an address");
         let mut config = ServerConfig::with_crypto(Arc::new(tls));
@@ -124,10 +129,15 @@ async fn check_at(ca: &TestCa, address: SocketAddr, overrides: Value) -> Observa
     probe::run(&context, &monitor(&target, spec), &check_id()).await
 }
 
-async fn check_script(chunks: Vec<Vec<u8>>, after_send: AfterSend, overrides: Value) -> Observation {
+async fn check_script(
+    chunks: Vec<Vec<u8>>,
+    after_send: AfterSend,
+    overrides: Value,
+) -> Observation {
     let ca = TestCa::new();
-    let handler: Handler =
-        Arc::new(move |connection, send| Box::pin(run_script(connection, send, chunks.clone(), after_send)));
+    let handler: Handler = Arc::new(move |connection, send| {
+        Box::pin(run_script(connection, send, chunks.clone(), after_send))
+    });
     let server = Server::new(&ca, "h3", handler);
     check_at(&ca, server.address, overrides).await
 }
@@ -175,8 +185,12 @@ async fn aborted_request_reports_reason() {
         );
     }
 
-    let truncated_response = [&[1, 6, 0, 0, 0xd9, 0x54, 1, b'9'][..], &encode_frame(0, b"half")].concat();
-    assert_failed(&check_script(vec![truncated_response], AfterSend::Finish, json!({})).await, Reason::ResetTransfer);
+    let truncated_response =
+        [&[1, 6, 0, 0, 0xd9, 0x54, 1, b'9'][..], &encode_frame(0, b"half")].concat();
+    assert_failed(
+        &check_script(vec![truncated_response], AfterSend::Finish, json!({})).await,
+        Reason::ResetTransfer,
+    );
 }
 
 #[tokio::test]
@@ -187,7 +201,10 @@ async fn stalled_server_times_out_in_current_phase() {
         (vec![HEADERS_200.to_vec()], Reason::TimeoutTransfer),
         (vec![HEADERS_200.to_vec(), encode_frame(0, b"half")], Reason::TimeoutTransfer),
     ] {
-        assert_failed(&check_script(chunks, AfterSend::Hang, json!({ "timeout": "700ms" })).await, reason);
+        assert_failed(
+            &check_script(chunks, AfterSend::Hang, json!({ "timeout": "700ms" })).await,
+            reason,
+        );
     }
 
     let silent_socket = tokio::net::UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
@@ -223,10 +240,13 @@ async fn invalid_http3_response_fails_check() {
 async fn endless_headers_exceed_size_limit() {
     // The start of a HEADERS frame that declares a length of 1 GiB.
     let huge_frame_header = [&[1][..], &0xc000_0000_4000_0000_u64.to_be_bytes()].concat();
-    for chunks in
-        [vec![huge_frame_header, vec![0; 8_192]], vec![HEADERS_103.to_vec()], vec![encode_frame(0x21, &[0; 100])]]
-    {
-        let observation = check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
+    for chunks in [
+        vec![huge_frame_header, vec![0; 8_192]],
+        vec![HEADERS_103.to_vec()],
+        vec![encode_frame(0x21, &[0; 100])],
+    ] {
+        let observation =
+            check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
         assert_failed(&observation, Reason::HttpHeadersTooLarge);
     }
 }
@@ -239,7 +259,12 @@ async fn endless_body_is_truncated_or_rejected() {
     assert_eq!(truncated.body_bytes, 1024 * 1024);
 
     let reserved_frame = encode_frame(0x21, &[0; 1_000]);
-    let observation = check_script(vec![HEADERS_200.to_vec(), reserved_frame], AfterSend::Repeat, json!({ "timeout": "30s" })).await;
+    let observation = check_script(
+        vec![HEADERS_200.to_vec(), reserved_frame],
+        AfterSend::Repeat,
+        json!({ "timeout": "30s" }),
+    )
+    .await;
     assert_failed(&observation, Reason::HttpMalformed);
     assert_eq!(observation.body_bytes, 0);
 }
@@ -268,7 +293,8 @@ async fn invalid_certificates_report_specific_reasons() {
         let server = Server::with_config(tls, TransportConfig::default(), noop_handler());
         let observation = check_at(&ca, server.address, overrides).await;
         assert_failed(&observation, reason);
-        let facts = observation.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
+        let facts =
+            observation.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
         assert_eq!((facts.subject.as_str(), facts.cipher.as_str()), ("Test Leaf", ""));
     }
 }
@@ -292,7 +318,11 @@ async fn idle_connection_reports_timeout_not_reset() {
         let server = Server::with_config(tls, transport, handler);
         let observation = check_at(&ca, server.address, json!({ "timeout": "20s" })).await;
         assert_failed(&observation, reason);
-        assert!(observation.message.ends_with("stopped answering on the connection"), "{}", observation.message);
+        assert!(
+            observation.message.ends_with("stopped answering on the connection"),
+            "{}",
+            observation.message
+        );
     }
 }
 
@@ -333,7 +363,8 @@ async fn request_includes_content_length() {
         let server = tokio::spawn(async move {
             let connection = endpoint.accept().await.expect("a client").await.expect("QUIC");
             let transport = h3_quinn::Connection::new(connection);
-            let mut http = h3::server::Connection::<_, bytes::Bytes>::new(transport).await.expect("h3");
+            let mut http =
+                h3::server::Connection::<_, bytes::Bytes>::new(transport).await.expect("h3");
             let request = http.accept().await.expect("a request").expect("a request");
             let (request, mut stream) = request.resolve_request().await.expect("a request");
             let content_length = request.headers().get("content-length").cloned();
@@ -350,6 +381,10 @@ async fn request_includes_content_length() {
         }
         assert_outcome(&check_at(&ca, address, json!({ "http": http })).await, Outcome::Ok, None);
         let content_length = server.await.expect("no panic");
-        assert_eq!(content_length.as_ref().and_then(|value| value.to_str().ok()), length, "{method}");
+        assert_eq!(
+            content_length.as_ref().and_then(|value| value.to_str().ok()),
+            length,
+            "{method}"
+        );
     }
 }

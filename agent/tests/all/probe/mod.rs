@@ -1,24 +1,23 @@
 //! Tests the probes against local servers, most of which misbehave deliberately.
 
-mod responses;
 mod bodies;
 mod codings;
 mod contracts;
 mod cookies;
-mod http3;
 mod digest;
 mod dns;
-mod dns_system;
 mod dns_secure;
+mod dns_system;
 mod domain;
 mod each_address;
+mod evaluation;
 mod flow;
 mod flow_links;
 mod flow_steps;
-mod http2;
 mod headers;
 mod hostile;
-mod evaluation;
+mod http2;
+mod http3;
 mod mysql;
 mod name_server;
 mod names;
@@ -29,6 +28,7 @@ mod proxies;
 mod redirects;
 mod refused;
 mod requests;
+mod responses;
 mod routes;
 mod secrets;
 mod starttls;

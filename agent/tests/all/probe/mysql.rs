@@ -1,7 +1,7 @@
 //! Tests that checks of a MySQL port attempt a login, because MySQL blocks hosts that disconnect
 //! before logging in.
 
-use crate::support::serving::{check_id, context_with, assert_outcome, loopback_settings};
+use crate::support::serving::{assert_outcome, check_id, context_with, loopback_settings};
 use hyperverge_agent::probe;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;

@@ -1,7 +1,8 @@
 //! Tests the system resolver against a name server on the loopback interface.
 
 use crate::support::serving::{
-    Server, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response,
+    Server, assert_failed, assert_outcome, check_id, context_with, loopback_settings, monitor,
+    ok_response,
 };
 use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig, ResolverOpts};
 use hickory_resolver::proto::op::{Message, ResponseCode};
@@ -144,14 +145,18 @@ async fn dns_failures_report_specific_reasons() {
     ] {
         let observation = check_name(&context, name, 80).await;
         assert_failed(&observation, reason);
-        assert!(observation.address.is_none() && observation.phases.connect.is_none(), "{observation:?}");
+        assert!(
+            observation.address.is_none() && observation.phases.connect.is_none(),
+            "{observation:?}"
+        );
     }
 }
 
 #[tokio::test]
 async fn unresponsive_system_servers_report_agent_fault() {
     let silent = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
-    let context = context_with_server(silent.local_addr().expect("its address"), ConnectionConfig::udp());
+    let context =
+        context_with_server(silent.local_addr().expect("its address"), ConnectionConfig::udp());
     // `.invalid` is resolved locally, so this result must not mark the servers as healthy.
     assert_failed(&check_name(&context, "a.invalid", 80).await, Reason::DnsNxdomain);
     let observation = check_name(&context, "good.test", 80).await;
@@ -183,11 +188,13 @@ async fn error_rcode_is_target_failure_when_servers_are_healthy() {
 
     // A recent valid response also marks the servers as healthy, even if they refuse the root
     // query.
-    let dns_server = serve_zone(|name, kind| if name.is_root() {
-Some((ResponseCode::Refused, Vec::new()))
-} else {
-test_zone(name, kind)
-})
+    let dns_server = serve_zone(|name, kind| {
+        if name.is_root() {
+            Some((ResponseCode::Refused, Vec::new()))
+        } else {
+            test_zone(name, kind)
+        }
+    })
     .await;
     let context = context_with_server(dns_server, ConnectionConfig::udp());
     let observation = check_name(&context, "refused.test", 80).await;
@@ -199,7 +206,8 @@ test_zone(name, kind)
 #[tokio::test]
 async fn health_query_respects_check_timeout() {
     let dns_server =
-        serve_zone(|name, _| (!name.is_root()).then_some((ResponseCode::Refused, Vec::new()))).await;
+        serve_zone(|name, _| (!name.is_root()).then_some((ResponseCode::Refused, Vec::new())))
+            .await;
     let context = context_with_server(dns_server, ConnectionConfig::udp());
     let spec = monitor("http://good.test/", json!({ "timeout": "300ms" }));
     let observation = probe::run(&context, &spec, &check_id()).await;
@@ -261,7 +269,8 @@ async fn search_list_applies_only_below_ndots() {
         let mut options = ResolverOpts::default();
         options.ndots = ndots;
         let resolver = Arc::new(SystemResolver::with_config(config, options));
-        let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
+        let context =
+            context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
 
         for name in ["good", "good.test", "good.test."] {
             assert_outcome(&check_name(&context, name, port).await, Outcome::Ok, None);
@@ -291,7 +300,8 @@ async fn unreachable_system_servers_report_agent_fault() {
     // Use TCP so that the connection is refused. Over UDP, the query would just time out.
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
-    let context = context_with_server(socket.local_addr().expect("its address"), ConnectionConfig::tcp());
+    let context =
+        context_with_server(socket.local_addr().expect("its address"), ConnectionConfig::tcp());
     let observation = check_name(&context, "good.test", 80).await;
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 }

@@ -1,7 +1,9 @@
 //! Tests the NTP probe against mock time servers.
 
 use crate::probe::name_server::NameServer as Datagrams;
-use crate::support::serving::{check, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor};
+use crate::support::serving::{
+    assert_failed, assert_outcome, check, check_id, context_with, loopback_settings, monitor,
+};
 use hyperverge_agent::clock;
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_ports::ReservedPort;
@@ -27,7 +29,8 @@ fn ntp_response(query: &[u8], ahead_secs: i64) -> Vec<u8> {
     message[ORIGIN_OFFSET..ORIGIN_OFFSET + 8].copy_from_slice(&query[TRANSMIT_OFFSET..]);
 
     let now = clock::wall();
-    let seconds = now.as_secs().checked_add_signed(ahead_secs + 2_208_988_800).expect("a time") as u32;
+    let seconds =
+        now.as_secs().checked_add_signed(ahead_secs + 2_208_988_800).expect("a time") as u32;
     let fraction = (u64::from(now.subsec_nanos()) << 32) / 1_000_000_000;
     for offset in [RECEIVE_OFFSET, TRANSMIT_OFFSET] {
         message[offset..offset + 4].copy_from_slice(&seconds.to_be_bytes());
@@ -66,14 +69,17 @@ async fn valid_response_reports_offset_and_stratum() {
 #[tokio::test]
 async fn excessive_clock_offset_fails_or_degrades() {
     for (ahead_secs, direction) in [(60, "ahead of"), (-60, "behind")] {
-        let server = Datagrams::udp(move |query: &[u8]| vec![ntp_response(query, ahead_secs)]).await;
-        let observation = check_ntp(&server, json!({ "ntp": { "expect": { "offset": "30s" } } })).await;
+        let server =
+            Datagrams::udp(move |query: &[u8]| vec![ntp_response(query, ahead_secs)]).await;
+        let observation =
+            check_ntp(&server, json!({ "ntp": { "expect": { "offset": "30s" } } })).await;
         assert_failed(&observation, Reason::Of(&ntp::OFFSET_TOO_LARGE));
         assert!(observation.message.contains(direction), "{}", observation.message);
         let offset_us = ntp_details(&observation)["offset_us"].as_i64().expect("a number");
         assert!((offset_us - ahead_secs * 1_000_000).abs() < 5_000_000, "{offset_us}");
 
-        let observation = check_ntp(&server, json!({ "ntp": { "warn": { "offset": "30s" } } })).await;
+        let observation =
+            check_ntp(&server, json!({ "ntp": { "warn": { "offset": "30s" } } })).await;
         assert_outcome(&observation, Outcome::Degraded, Some(Reason::Of(&ntp::OFFSET_TOO_LARGE)));
         assert_outcome(&check_ntp(&server, json!({})).await, Outcome::Ok, None);
     }

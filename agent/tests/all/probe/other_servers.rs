@@ -1,6 +1,8 @@
 //! Tests against servers that use the wrong protocol or send more than a check reads.
 
-use crate::support::serving::{Server, http_response, check, assert_outcome, assert_failed, header, ok_response};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, header, http_response, ok_response,
+};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::json;
 use tokio::io::AsyncWriteExt;

@@ -1,7 +1,8 @@
 //! Tests that probes can't reach addresses denied by the egress policy.
 
 use crate::support::serving::{
-    FakeResolver, Server, check, check_id, context_with, egress_policy, assert_outcome, assert_failed, loopback_settings, monitor, ok_response,
+    FakeResolver, Server, assert_failed, assert_outcome, check, check_id, context_with,
+    egress_policy, loopback_settings, monitor, ok_response,
 };
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -15,7 +16,10 @@ async fn check_with_context(context: &ProbeContext, target: &str) -> Observation
 
 fn assert_denied(observation: &Observation) {
     assert_outcome(observation, Outcome::Policy, Some(Reason::PolicyAddress));
-    assert!(observation.address.is_none() && observation.phases.connect.is_none(), "{observation:?}");
+    assert!(
+        observation.address.is_none() && observation.phases.connect.is_none(),
+        "{observation:?}"
+    );
 }
 
 /// Starts a server that counts its connections.
@@ -93,9 +97,11 @@ async fn dns_rebinding_is_caught_on_next_check() {
 async fn refused_connection_falls_back_to_next_address() {
     let (server, _) = counting_server().await;
     // Only 127.0.0.1 has a listener on this port.
-    let resolver = FakeResolver::from_entries(&[("dual.test", &[&["127.0.0.9", "127.0.0.1", "::1"]])]);
+    let resolver =
+        FakeResolver::from_entries(&[("dual.test", &[&["127.0.0.9", "127.0.0.1", "::1"]])]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
-    let observation = check_with_context(&context, &format!("http://dual.test:{}/", server.address.port())).await;
+    let observation =
+        check_with_context(&context, &format!("http://dual.test:{}/", server.address.port())).await;
     assert_outcome(&observation, Outcome::Ok, None);
     assert_eq!(observation.address, Some(server.address));
 }

@@ -3,8 +3,9 @@
 use crate::probe::tls::accept_tls;
 use crate::support::certificates::TestCa;
 use crate::support::serving::{
-    FakeResolver, Server, http_response, check, check_id, context_with, egress_policy, assert_outcome, assert_failed, header, loopback_settings,
-    monitor, ok_response, read_request, redirect, roots_with_pem,
+    FakeResolver, Server, assert_failed, assert_outcome, check, check_id, context_with,
+    egress_policy, header, http_response, loopback_settings, monitor, ok_response, read_request,
+    redirect, roots_with_pem,
 };
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -54,7 +55,11 @@ async fn read_head(stream: &mut (impl AsyncRead + Unpin)) -> String {
 }
 
 /// Logs a CONNECT request and tunnels to `upstream`, ignoring the requested host.
-async fn tunnel(mut stream: impl AsyncRead + AsyncWrite + Unpin, upstream: SocketAddr, log: RequestLog) {
+async fn tunnel(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    upstream: SocketAddr,
+    log: RequestLog,
+) {
     let head = read_head(&mut stream).await;
     log.lock().expect("the log").push(head);
     let mut target = TcpStream::connect(upstream).await.expect("the target");
@@ -65,7 +70,8 @@ async fn tunnel(mut stream: impl AsyncRead + AsyncWrite + Unpin, upstream: Socke
 async fn start_connect_proxy(upstream: SocketAddr) -> (Server, RequestLog) {
     let log = RequestLog::default();
     let server_log = Arc::clone(&log);
-    let server = Server::spawn(move |stream| tunnel(stream, upstream, Arc::clone(&server_log))).await;
+    let server =
+        Server::spawn(move |stream| tunnel(stream, upstream, Arc::clone(&server_log))).await;
     (server, log)
 }
 
@@ -82,11 +88,14 @@ async fn start_socks_proxy(upstream: SocketAddr) -> (Server, RequestLog) {
             stream.write_all(&[1, 0]).await.expect("a client");
 
             let [_, _, _, address_type] = read_array::<4>(&mut stream).await;
-            let mut address =
-                vec![
-                    0;
-                    if address_type == 3 { stream.read_u8().await.expect("a length").into() } else { 4 }
-                ];
+            let mut address = vec![
+                0;
+                if address_type == 3 {
+                    stream.read_u8().await.expect("a length").into()
+                } else {
+                    4
+                }
+            ];
             stream.read_exact(&mut address).await.expect("an address");
             let port = stream.read_u16().await.expect("a port");
             let address = String::from_utf8_lossy(&address).into_owned();
@@ -126,7 +135,11 @@ async fn plaintext_request_uses_absolute_url() {
     let server_log = Arc::clone(&log);
     let proxy = Server::with_handler(move |request| {
         server_log.lock().expect("the log").push(request.to_owned());
-        if request.contains("/moved") { redirect(302, "/next?q=1") } else { ok_response("from afar") }
+        if request.contains("/moved") {
+            redirect(302, "/next?q=1")
+        } else {
+            ok_response("from afar")
+        }
     })
     .await;
 
@@ -137,7 +150,10 @@ async fn plaintext_request_uses_absolute_url() {
 
     let requests = log.lock().expect("the log").clone();
     assert!(requests[0].starts_with("GET http://far.test:81/moved HTTP/1.1\r\n"), "{requests:?}");
-    assert!(requests[1].starts_with("GET http://far.test:81/next?q=1 HTTP/1.1\r\n"), "{requests:?}");
+    assert!(
+        requests[1].starts_with("GET http://far.test:81/next?q=1 HTTP/1.1\r\n"),
+        "{requests:?}"
+    );
     for request in &requests {
         assert_eq!(header(request, "host").as_deref(), Some("far.test:81"));
         let value = header(request, "proxy-authorization");
@@ -153,9 +169,13 @@ async fn connect_request_reveals_only_target_host() {
     let context = context_with_ca(&ca);
     let mut overrides = via_proxy("http", &proxy, json!({ "headers": { "X-Key": "hunter2" } }));
     overrides["expect"] = json!({ "body": "safe" });
-    let observation = check_with_context(&context, "https://good.test/path?token=1", overrides.clone()).await;
+    let observation =
+        check_with_context(&context, "https://good.test/path?token=1", overrides.clone()).await;
     assert_outcome(&observation, Outcome::Ok, None);
-    assert!(observation.phases.tls.is_some() && observation.certificate_expires_s.is_some(), "{observation:?}");
+    assert!(
+        observation.phases.tls.is_some() && observation.certificate_expires_s.is_some(),
+        "{observation:?}"
+    );
 
     let request = log.lock().expect("the log").pop().expect("a request");
     assert_eq!(
@@ -190,14 +210,19 @@ async fn https_proxy_is_supported_and_verified() {
 
     let mut overrides = via_proxy("https", &proxy, json!({}));
     overrides["expect"] = json!({ "body": "safe" });
-    let observation = check_with_context(&context_with_ca(&ca), "https://good.test/", overrides.clone()).await;
+    let observation =
+        check_with_context(&context_with_ca(&ca), "https://good.test/", overrides.clone()).await;
     assert_outcome(&observation, Outcome::Ok, None);
 
     let other_ca = TestCa::new();
-    let observation = check_with_context(&context_with_ca(&other_ca), "https://good.test/", overrides).await;
+    let observation =
+        check_with_context(&context_with_ca(&other_ca), "https://good.test/", overrides).await;
     assert_failed(&observation, Reason::Proxy);
     assert!(observation.message.contains("certificate"), "{}", observation.message);
-    assert_eq!(observation.certificate_expires_s, None, "the proxy's certificate is not the target's");
+    assert_eq!(
+        observation.certificate_expires_s, None,
+        "the proxy's certificate is not the target's"
+    );
 }
 
 #[tokio::test]
@@ -294,13 +319,16 @@ async fn unresponsive_proxy_fails_even_inverted_checks() {
         .await;
         let mut overrides = via_proxy(scheme, &proxy, json!({}));
         overrides["timeout"] = json!("300ms");
-        let observation = check_with_context(&context_with_ca(&ca), "https://good.test/", overrides.clone()).await;
+        let observation =
+            check_with_context(&context_with_ca(&ca), "https://good.test/", overrides.clone())
+                .await;
         assert_failed(&observation, Reason::TimeoutConnect);
 
         // An inverted check fails too, because a proxy timeout doesn't show that the target is
         // down.
         overrides["invert"] = json!(true);
-        let observation = check_with_context(&context_with_ca(&ca), "https://good.test/", overrides).await;
+        let observation =
+            check_with_context(&context_with_ca(&ca), "https://good.test/", overrides).await;
         assert_failed(&observation, Reason::TimeoutConnect);
     }
 
@@ -313,7 +341,8 @@ async fn unresponsive_proxy_fails_even_inverted_checks() {
     let mut overrides = via_proxy("https", &proxy, json!({}));
     overrides["timeout"] = json!("300ms");
     overrides["invert"] = json!(true);
-    let observation = check_with_context(&context_with_ca(&ca), "https://good.test/", overrides).await;
+    let observation =
+        check_with_context(&context_with_ca(&ca), "https://good.test/", overrides).await;
     assert_failed(&observation, Reason::TimeoutTls);
 
     // Bind without listening, so that the port is reserved but refuses connections.
@@ -341,7 +370,9 @@ async fn egress_policy_applies_to_proxy_and_target() {
     })
     .await;
 
-    let assert_denied = |observation: &Observation| assert_outcome(observation, Outcome::Policy, Some(Reason::PolicyAddress));
+    let assert_denied = |observation: &Observation| {
+        assert_outcome(observation, Outcome::Policy, Some(Reason::PolicyAddress))
+    };
     for target in ["http://10.0.0.1/", "http://[fd00::1]/", "https://192.168.1.1:8443/"] {
         for scheme in ["http", "socks5"] {
             assert_denied(&check(target, via_proxy(scheme, &proxy, json!({}))).await);
@@ -354,7 +385,10 @@ async fn egress_policy_applies_to_proxy_and_target() {
     assert_eq!(log.lock().expect("the log").len(), 1);
 
     let strict = context_with(ProbeSettings { egress: egress_policy(&[]), ..loopback_settings() });
-    assert_denied(&check_with_context(&strict, "http://far.test/", via_proxy("http", &proxy, json!({}))).await);
+    assert_denied(
+        &check_with_context(&strict, "http://far.test/", via_proxy("http", &proxy, json!({})))
+            .await,
+    );
 
     let proxy_by_name = json!({ "http": { "proxy": "http://inside.test:3128" } });
     let resolver = FakeResolver::from_entries(&[("inside.test", &[&["127.0.0.1", "10.0.0.1"]])]);

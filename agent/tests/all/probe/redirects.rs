@@ -1,6 +1,8 @@
 //! Tests for following and rejecting redirects.
 
-use crate::support::serving::{Server, check, assert_outcome, assert_failed, header, ok_response, redirect};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, header, ok_response, redirect,
+};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
@@ -54,7 +56,8 @@ async fn redirect_is_not_followed_when_limit_is_zero() {
     assert_failed(&observation, Reason::Status);
     assert_eq!(observation.status, Some(302));
     let observation =
-        check(&server.url("/"), json!({ "http": no_redirects, "expect": { "status": ["302"] } })).await;
+        check(&server.url("/"), json!({ "http": no_redirects, "expect": { "status": ["302"] } }))
+            .await;
     assert_outcome(&observation, Outcome::Ok, None);
 }
 
@@ -117,7 +120,8 @@ async fn non_utf8_location_is_percent_encoded() {
             let path = request.split(' ').nth(1).unwrap_or_default().to_owned();
             let is_root = path == "/";
             log.lock().expect("the log").push(path);
-            let redirect_response = [b"HTTP/1.1 302 Found\r\nLocation: ", location, b"\r\n\r\n"].concat();
+            let redirect_response =
+                [b"HTTP/1.1 302 Found\r\nLocation: ", location, b"\r\n\r\n"].concat();
             if is_root { redirect_response } else { ok_response("there") }
         })
         .await;
@@ -175,7 +179,8 @@ async fn redirects_change_method_like_browsers() {
         (301, "HEAD", "HEAD", ""),
     ] {
         let (server, requests) = redirect_server(status, "/next").await;
-        let request_body = if matches!(method, "GET" | "HEAD") { Value::Null } else { json!("x=1") };
+        let request_body =
+            if matches!(method, "GET" | "HEAD") { Value::Null } else { json!("x=1") };
         let http = json!({ "method": method, "body": request_body });
         assert_outcome(&check(&server.url("/"), json!({ "http": http })).await, Outcome::Ok, None);
         let last_request = requests.lock().expect("the log").pop().expect("a request");
@@ -183,7 +188,10 @@ async fn redirects_change_method_like_browsers() {
             last_request.starts_with(&format!("{expected_method} /next HTTP/1.1\r\n")),
             "{status} {method}: {last_request}"
         );
-        assert!(last_request.ends_with(&format!("\r\n\r\n{expected_body}")), "{status} {method}: {last_request}");
+        assert!(
+            last_request.ends_with(&format!("\r\n\r\n{expected_body}")),
+            "{status} {method}: {last_request}"
+        );
     }
 }
 
@@ -226,7 +234,8 @@ async fn removed_headers_stay_removed_after_redirect() {
 async fn returning_to_origin_does_not_restore_sensitive_headers() {
     let return_url = Arc::new(Mutex::new(String::new()));
     let target = Arc::clone(&return_url);
-    let other_server = Server::with_handler(move |_| redirect(302, &target.lock().expect("set"))).await;
+    let other_server =
+        Server::with_handler(move |_| redirect(302, &target.lock().expect("set"))).await;
     let other_url = other_server.url("/");
     let requests = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&requests);
@@ -262,8 +271,16 @@ async fn body_headers_are_dropped_with_body() {
         let http = json!({ "method": "POST", "body": "x", "headers": headers });
         assert_outcome(&check(&server.url("/"), json!({ "http": http })).await, Outcome::Ok, None);
         let last_request = requests.lock().expect("the log").pop().expect("a request");
-        assert_eq!(header(&last_request, "content-type").as_deref(), expected_type, "{status}: {last_request}");
-        assert_eq!(header(&last_request, "digest").is_some(), expected_type.is_some(), "{status}: {last_request}");
+        assert_eq!(
+            header(&last_request, "content-type").as_deref(),
+            expected_type,
+            "{status}: {last_request}"
+        );
+        assert_eq!(
+            header(&last_request, "digest").is_some(),
+            expected_type.is_some(),
+            "{status}: {last_request}"
+        );
     }
 }
 

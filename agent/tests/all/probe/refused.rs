@@ -2,7 +2,8 @@
 //! location, fixed address or proxy.
 
 use crate::support::serving::{
-    FakeResolver, Server, check, check_id, test_context, context_with, assert_outcome, loopback_settings, monitor, redirect,
+    FakeResolver, Server, assert_outcome, check, check_id, context_with, loopback_settings,
+    monitor, redirect, test_context,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -128,7 +129,8 @@ async fn denied_hosts_are_blocked_as_redirect_targets() {
     let relative = DENIED_HOSTS.iter().map(|host| format!("//{host}/"));
     // Skip URLs that are acceptable as locations: `//host` is valid, and `http:///x` and
     // backslashes are normalised as in browsers. The resulting host is then checked as usual.
-    let is_normalised = |text: &str| ["//host", "///x", "\\"].iter().any(|part| text.contains(part));
+    let is_normalised =
+        |text: &str| ["//host", "///x", "\\"].iter().any(|part| text.contains(part));
     let invalid_urls = INVALID_URLS.iter().filter(|text| !is_normalised(text));
     let invalid_urls = invalid_urls.map(|text| (*text).to_owned());
 
@@ -149,7 +151,11 @@ async fn denied_hosts_are_blocked_as_redirect_targets() {
                 | (Outcome::Fail, Some(Reason::RedirectInvalid))
         );
         assert!(is_blocked, "{location}: {observation:?}");
-        assert_eq!((observation.redirects, observation.address), (0, Some(server.address)), "{location}");
+        assert_eq!(
+            (observation.redirects, observation.address),
+            (0, Some(server.address)),
+            "{location}"
+        );
         assert_eq!(request_count.load(SeqCst), 1, "{location}");
     }
 }

@@ -1,6 +1,6 @@
 //! Tests for the requests that HTTP checks send.
 
-use crate::support::serving::{Server, check, assert_outcome, header, ok_response};
+use crate::support::serving::{Server, assert_outcome, check, header, ok_response};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
@@ -43,9 +43,11 @@ async fn default_headers_can_be_overridden_or_removed() {
     assert_eq!(header(&request, "accept").as_deref(), Some("text/html"));
     assert_eq!(header(&request, "x-hyperverge-check"), None);
 
-    let request =
-        capture_request("/", json!({ "headers": { "User-Agent": "", "X-Hyperverge-Check": "mine" } }))
-            .await;
+    let request = capture_request(
+        "/",
+        json!({ "headers": { "User-Agent": "", "X-Hyperverge-Check": "mine" } }),
+    )
+    .await;
     assert_eq!(header(&request, "user-agent"), None);
     assert_eq!(header(&request, "x-hyperverge-check").as_deref(), Some("mine"));
 }

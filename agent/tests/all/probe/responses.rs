@@ -1,6 +1,8 @@
 //! Tests for the evaluation of HTTP responses.
 
-use crate::support::serving::{Server, http_response, check, assert_outcome, assert_failed, ok_response};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check, http_response, ok_response,
+};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::json;
 
@@ -26,7 +28,8 @@ async fn chunked_and_close_delimited_bodies_are_read() {
         "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 200 OK\r\n\r\nall good",
     ] {
         let server = Server::with_response(response).await;
-        let observation = check(&server.url("/"), json!({ "expect": { "body": "all good" } })).await;
+        let observation =
+            check(&server.url("/"), json!({ "expect": { "body": "all good" } })).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(observation.body_bytes, 8, "{response}");
     }
@@ -34,7 +37,8 @@ async fn chunked_and_close_delimited_bodies_are_read() {
 
 #[tokio::test]
 async fn unexpected_status_fails_with_body_sample() {
-    let server = Server::with_response(http_response("503 Down", "", &"overloaded ".repeat(500))).await;
+    let server =
+        Server::with_response(http_response("503 Down", "", &"overloaded ".repeat(500))).await;
     let observation = check(&server.url("/"), json!({})).await;
     assert_failed(&observation, Reason::Status);
     assert_eq!(observation.message, "answered 503, expected 200-299");
@@ -83,5 +87,8 @@ async fn inverted_monitor_succeeds_when_target_is_down() {
     assert_outcome(&observation, Outcome::Ok, None);
     // NXDOMAIN still fails, because a mistyped or expired name proves nothing about the intended
     // target.
-    assert_failed(&check("http://nowhere.test/", json!({ "invert": true })).await, Reason::DnsNxdomain);
+    assert_failed(
+        &check("http://nowhere.test/", json!({ "invert": true })).await,
+        Reason::DnsNxdomain,
+    );
 }

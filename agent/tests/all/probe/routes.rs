@@ -1,14 +1,22 @@
 //! Tests for address family selection and fixed addresses.
 
 use crate::support::serving::{
-    FakeResolver, Server, check, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response, redirect,
+    FakeResolver, Server, assert_failed, assert_outcome, check, check_id, context_with,
+    loopback_settings, monitor, ok_response, redirect,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 
-async fn check_with_dns(names: &[(&str, &[&[&str]])], target: &str, overrides: Value) -> Observation {
-    let context = context_with(ProbeSettings { resolver: Some(FakeResolver::from_entries(names)), ..loopback_settings() });
+async fn check_with_dns(
+    names: &[(&str, &[&[&str]])],
+    target: &str,
+    overrides: Value,
+) -> Observation {
+    let context = context_with(ProbeSettings {
+        resolver: Some(FakeResolver::from_entries(names)),
+        ..loopback_settings()
+    });
     probe::run(&context, &monitor(target, overrides), &check_id()).await
 }
 
@@ -17,16 +25,19 @@ async fn only_configured_address_family_is_used() {
     let server = Server::with_response(ok_response("")).await;
     let target = format!("http://dual.test:{}/", server.address.port());
     let names: &[(&str, &[&[&str]])] = &[("dual.test", &[&["::1", "127.0.0.1"]])];
-    let observation = check_with_dns(names, &target, json!({ "network": { "family": "ipv4" } })).await;
+    let observation =
+        check_with_dns(names, &target, json!({ "network": { "family": "ipv4" } })).await;
     assert_outcome(&observation, Outcome::Ok, None);
 
     // Nothing listens on `::1`, and the check must not fall back to IPv4.
-    let observation = check_with_dns(names, &target, json!({ "network": { "family": "ipv6" } })).await;
+    let observation =
+        check_with_dns(names, &target, json!({ "network": { "family": "ipv6" } })).await;
     assert_ne!(observation.outcome, Outcome::Ok, "{observation:?}");
     assert!(observation.address.is_none_or(|address| address.is_ipv6()), "{observation:?}");
 
     let names: &[(&str, &[&[&str]])] = &[("dual.test", &[&["127.0.0.1"]])];
-    let observation = check_with_dns(names, &target, json!({ "network": { "family": "ipv6" } })).await;
+    let observation =
+        check_with_dns(names, &target, json!({ "network": { "family": "ipv6" } })).await;
     assert_failed(&observation, Reason::DnsNoAddress);
     assert_eq!(observation.message, "dual.test has no IPv6 address");
 }
@@ -36,7 +47,8 @@ async fn family_filter_does_not_bypass_egress_policy() {
     let server = Server::with_response(ok_response("")).await;
     let target = format!("http://mixed.test:{}/", server.address.port());
     let names: &[(&str, &[&[&str]])] = &[("mixed.test", &[&["127.0.0.1", "fd00::1"]])];
-    let observation = check_with_dns(names, &target, json!({ "network": { "family": "ipv4" } })).await;
+    let observation =
+        check_with_dns(names, &target, json!({ "network": { "family": "ipv4" } })).await;
     assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
 }
 
@@ -52,7 +64,11 @@ async fn fixed_addresses_replace_dns_lookup() {
     for denied in ["10.0.0.1", "::ffff:10.0.0.1", "64:ff9b::a00:1"] {
         let observation = check(&target, with_address(denied)).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
-        assert!(observation.message.contains(" is not a public address"), "{}", observation.message);
+        assert!(
+            observation.message.contains(" is not a public address"),
+            "{}",
+            observation.message
+        );
     }
 }
 
@@ -68,7 +84,8 @@ async fn fixed_addresses_apply_only_to_target_host() {
 
     let target = format!("http://nowhere.test:{}/", server.address.port());
     let names: &[(&str, &[&[&str]])] = &[("away.test", &[&["127.0.0.1"]])];
-    let overrides = json!({ "network": { "addresses": ["127.0.0.1"] }, "expect": { "body": "there" } });
+    let overrides =
+        json!({ "network": { "addresses": ["127.0.0.1"] }, "expect": { "body": "there" } });
     let observation = check_with_dns(names, &target, overrides.clone()).await;
     assert_outcome(&observation, Outcome::Ok, None);
     assert_eq!(observation.redirects, 2);

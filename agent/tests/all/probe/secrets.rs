@@ -1,6 +1,6 @@
 //! Tests that a monitor's secrets never appear in results, even if the server echoes them.
 
-use crate::support::serving::{Server, http_response, check, assert_failed};
+use crate::support::serving::{Server, assert_failed, check, http_response};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -34,7 +34,8 @@ fn monitor_with_secrets(auth: Value, overrides: Value) -> (String, Value) {
 }
 
 fn assert_no_secrets(observation: &Observation) {
-    let texts = [observation.message.clone(), String::from_utf8_lossy(&observation.sample).into_owned()];
+    let texts =
+        [observation.message.clone(), String::from_utf8_lossy(&observation.sample).into_owned()];
     for text in texts {
         for secret in SECRETS {
             for encoded in [
@@ -59,7 +60,9 @@ async fn echoed_secrets_are_redacted() {
         |request| http_response("500 Oh no", "", request),
         |request| http_response("200 OK", "", &request.replace("\r\n", "\n")),
         |request| http_response("200 OK", "", &format!("{}{request}", ".".repeat(700))),
-        |request| http_response("200 OK", "", &json!({ "you said": request.lines().last() }).to_string()),
+        |request| {
+            http_response("200 OK", "", &json!({ "you said": request.lines().last() }).to_string())
+        },
     ];
 
     for handler in handlers {
@@ -70,7 +73,10 @@ async fn echoed_secrets_are_redacted() {
             {
                 let (path, spec) = monitor_with_secrets(auth.clone(), rule);
                 let observation = check(&server.url(&path), spec).await;
-                assert!(observation.reason.is_some() && !observation.sample.is_empty(), "{observation:?}");
+                assert!(
+                    observation.reason.is_some() && !observation.sample.is_empty(),
+                    "{observation:?}"
+                );
                 assert_no_secrets(&observation);
             }
         }
@@ -95,7 +101,11 @@ async fn truncated_secrets_in_assertion_messages_are_redacted() {
         monitor_with_secrets(json!({ "bearer": "bearer-s3cret-4" }), json!({ "assert": [assert] }));
     let observation = check(&server.url(&path), spec).await;
     assert_failed(&observation, Reason::Assertion);
-    assert!(observation.message.contains(r#"response.json().a is "***""#), "{}", observation.message);
+    assert!(
+        observation.message.contains(r#"response.json().a is "***""#),
+        "{}",
+        observation.message
+    );
     assert!(observation.message.contains("..***\u{2026}\""), "{}", observation.message);
     assert_no_secrets(&observation);
 }
@@ -105,7 +115,11 @@ async fn body_secrets_are_redacted_in_any_format() {
     let server = Server::with_handler(|request| {
         // Echo only the password, as a failed login page might.
         let password = request.find("s3cret-pa55").map(|start| &request[start..start + 11]);
-        http_response("401 No", "", &format!("login failed for carol with {}", password.unwrap_or("nothing")))
+        http_response(
+            "401 No",
+            "",
+            &format!("login failed for carol with {}", password.unwrap_or("nothing")),
+        )
     })
     .await;
 

@@ -3,7 +3,7 @@
 use crate::probe::tcp::check;
 use crate::probe::tls::{accept_tls, context_with_ca};
 use crate::support::certificates::TestCa;
-use crate::support::serving::{Server, assert_outcome, assert_failed};
+use crate::support::serving::{Server, assert_failed, assert_outcome};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::json;
 use std::sync::Arc;
@@ -71,7 +71,10 @@ async fn starttls_succeeds_for_every_protocol() {
             let observation = check(&context, kind, &server, tls.clone()).await;
             assert_eq!(observation.outcome, Outcome::Ok, "{protocol}: {observation:?}");
             let phases = observation.phases;
-            assert!(phases.processing.is_some() && phases.tls.is_some(), "{protocol}: {observation:?}");
+            assert!(
+                phases.processing.is_some() && phases.tls.is_some(),
+                "{protocol}: {observation:?}"
+            );
             assert!(observation.details.is_some_and(|details| details.tls.is_some()), "{protocol}");
         }
     }
@@ -120,7 +123,8 @@ async fn tls_probe_verifies_server_name_and_alpn() {
     let ca = TestCa::new();
     let context = context_with_ca(&ca);
     let server = scripted_server(&ca, &[], true).await;
-    let observation = check(&context, "tls", &server, json!({ "warn": { "chain_days": 30 } })).await;
+    let observation =
+        check(&context, "tls", &server, json!({ "warn": { "chain_days": 30 } })).await;
     assert_outcome(&observation, Outcome::Ok, None);
     assert!(observation.phases.tls.is_some() && observation.phases.processing.is_none());
 

@@ -2,7 +2,9 @@
 
 use crate::probe::tls::{accept_tls, context_with_ca};
 use crate::support::certificates::TestCa;
-use crate::support::serving::{Server, check_id, test_context, assert_outcome, assert_failed, monitor};
+use crate::support::serving::{
+    Server, assert_failed, assert_outcome, check_id, monitor, test_context,
+};
 use futures_util::future::join_all;
 use hyperverge_agent::probe::{self, ProbeContext};
 use hyperverge_ports::ReservedPort;
@@ -180,12 +182,12 @@ async fn step_failures_report_specific_reasons() {
 
 #[tokio::test]
 async fn endless_response_stops_at_size_limit() {
-    let server =
-        Server::spawn(
-            |mut stream| async move { while stream.write_all(&[b'x'; 4096]).await.is_ok() {} },
-        )
-        .await;
-    let observation = check_plain(&server, with_steps(json!([{ "expect_regex": "(?s)y.{100}z" }]))).await;
+    let server = Server::spawn(|mut stream| async move {
+        while stream.write_all(&[b'x'; 4096]).await.is_ok() {}
+    })
+    .await;
+    let observation =
+        check_plain(&server, with_steps(json!([{ "expect_regex": "(?s)y.{100}z" }]))).await;
     assert_failed(&observation, Reason::Response);
     assert_eq!((observation.body_bytes, observation.sample.len()), (65_536, 1_024));
 }
@@ -270,9 +272,14 @@ async fn fragmented_response_is_searched_completely() {
     };
 
     let mut text = b"x ".repeat(2_500);
-    let observation = check_plain(&byte_by_byte_server(text.clone()).await, expensive_monitor()).await;
+    let observation =
+        check_plain(&byte_by_byte_server(text.clone()).await, expensive_monitor()).await;
     assert_failed(&observation, Reason::Response);
     assert_eq!(observation.body_bytes, 5_000);
     text.push(b'y');
-    assert_outcome(&check_plain(&byte_by_byte_server(text).await, expensive_monitor()).await, Outcome::Ok, None);
+    assert_outcome(
+        &check_plain(&byte_by_byte_server(text).await, expensive_monitor()).await,
+        Outcome::Ok,
+        None,
+    );
 }

@@ -3,7 +3,8 @@
 use crate::probe::tls::accept_tls;
 use crate::support::certificates::TestCa;
 use crate::support::serving::{
-    FakeResolver, Server, check_id, context_with, assert_outcome, loopback_settings, monitor, ok_response, read_request, roots_with_pem,
+    FakeResolver, Server, assert_outcome, check_id, context_with, loopback_settings, monitor,
+    ok_response, read_request, roots_with_pem,
 };
 use futures_util::future::BoxFuture;
 use hyperverge_agent::clock::monotonic;
@@ -92,8 +93,12 @@ async fn each_phase_is_timed_separately() {
         assert!(measured >= delay, "{name} took {measured:?}, made to take {delay:?}");
         assert!(measured < delay + TOLERANCE, "{name} took {measured:?}, made to take {delay:?}");
     }
-    let durations = [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
-    assert!(durations.into_iter().flatten().sum::<Duration>() <= elapsed, "{phases:?} in {elapsed:?}");
+    let durations =
+        [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
+    assert!(
+        durations.into_iter().flatten().sum::<Duration>() <= elapsed,
+        "{phases:?} in {elapsed:?}"
+    );
 }
 
 #[tokio::test]
@@ -107,7 +112,10 @@ async fn interim_response_does_not_end_processing_phase() {
     .await;
     let observation = crate::support::serving::check(&server.url("/"), json!({})).await;
     assert_outcome(&observation, Outcome::Ok, None);
-    assert!(observation.phases.processing.expect("measured") >= PROCESSING_DELAY, "{observation:?}");
+    assert!(
+        observation.phases.processing.expect("measured") >= PROCESSING_DELAY,
+        "{observation:?}"
+    );
 }
 
 #[tokio::test]
@@ -124,7 +132,10 @@ async fn phase_times_accumulate_across_redirects() {
     .await;
     let observation = crate::support::serving::check(&server.url("/"), json!({})).await;
     assert_outcome(&observation, Outcome::Ok, None);
-    assert!(observation.phases.processing.expect("measured") >= PROCESSING_DELAY * 2, "{observation:?}");
+    assert!(
+        observation.phases.processing.expect("measured") >= PROCESSING_DELAY * 2,
+        "{observation:?}"
+    );
 }
 
 #[tokio::test]

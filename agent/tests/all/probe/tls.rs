@@ -2,8 +2,8 @@
 
 use crate::support::certificates::{TestCa, acceptor, leaf_params, self_signed_acceptor};
 use crate::support::serving::{
-    FakeResolver, Server, http_response, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response, redirect,
-    roots_with_pem,
+    FakeResolver, Server, assert_failed, assert_outcome, check_id, context_with, http_response,
+    loopback_settings, monitor, ok_response, redirect, roots_with_pem,
 };
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -76,7 +76,10 @@ async fn valid_certificate_succeeds_and_reports_details() {
     let facts = observation.details.expect("details").tls.expect("facts");
     assert_eq!((facts.version.as_str(), facts.cipher.as_str()), ("1.3", "TLS_AES_128_GCM_SHA256"));
     assert_eq!((facts.subject.as_str(), facts.issuer.as_str()), ("Test Leaf", "Test Authority"));
-    assert_eq!((facts.leaf_expires_s, facts.chain_expires_s), (start_of_year(2090), start_of_year(2090)));
+    assert_eq!(
+        (facts.leaf_expires_s, facts.chain_expires_s),
+        (start_of_year(2090), start_of_year(2090))
+    );
     assert_eq!(facts.fingerprint.len(), 64);
 
     let target = format!("https://{}/", server.address);
@@ -109,20 +112,29 @@ async fn invalid_certificates_report_specific_reasons() {
         let server = https_server(acceptor, ok_response("")).await;
         let observation = check_https(&context, &server, json!({})).await;
         assert_failed(&observation, reason);
-        assert!(observation.message.starts_with("the certificate of good.test:"), "{}", observation.message);
+        assert!(
+            observation.message.starts_with("the certificate of good.test:"),
+            "{}",
+            observation.message
+        );
         assert!(observation.certificate_expires_s.is_some(), "{observation:?}");
-        let facts = observation.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
+        let facts =
+            observation.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
         assert_eq!(
             (facts.subject.as_str(), facts.version.as_str()),
             ("Test Leaf", ""),
             "{facts:?}"
         );
-        assert!(expires.is_none() || observation.certificate_expires_s == expires, "{observation:?}");
+        assert!(
+            expires.is_none() || observation.certificate_expires_s == expires,
+            "{observation:?}"
+        );
         assert!(observation.phases.tls.is_some() && observation.phases.processing.is_none());
         assert_eq!(observation.address, Some(server.address));
 
         // With verification disabled, the check succeeds and still records the expiry.
-        let observation = check_https(&context, &server, json!({ "http": { "verify": false } })).await;
+        let observation =
+            check_https(&context, &server, json!({ "http": { "verify": false } })).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert!(observation.certificate_expires_s.is_some());
     }
@@ -145,7 +157,8 @@ async fn certificate_expiry_threshold_fails_or_degrades() {
     let mut leaf = leaf_params(&["good.test"]);
     leaf.not_after = rcgen::date_time_ymd(2090, 1, 1);
     let server = https_server(ca.acceptor_with_params(leaf), ok_response("")).await;
-    let both_thresholds = json!({ "expect": { "certificate_days": 7 }, "warn": { "certificate_days": 30 } });
+    let both_thresholds =
+        json!({ "expect": { "certificate_days": 7 }, "warn": { "certificate_days": 30 } });
     assert_outcome(&check_https(&context, &server, both_thresholds).await, Outcome::Ok, None);
 }
 
@@ -223,8 +236,11 @@ async fn redirects_may_upgrade_but_not_downgrade_tls() {
 
     // Redirecting from HTTP to HTTPS is common and allowed.
     let tls_server = https_server(ca.acceptor(&["good.test"]), ok_response("safe")).await;
-    let upgrade_server =
-        Server::with_response(redirect(301, &format!("https://good.test:{}/", tls_server.address.port()))).await;
+    let upgrade_server = Server::with_response(redirect(
+        301,
+        &format!("https://good.test:{}/", tls_server.address.port()),
+    ))
+    .await;
     let target = monitor(&upgrade_server.url("/"), json!({ "expect": { "body": "safe" } }));
     let observation = probe::run(&context_with_ca(&ca), &target, &check_id()).await;
     assert_outcome(&observation, Outcome::Ok, None);
@@ -232,12 +248,17 @@ async fn redirects_may_upgrade_but_not_downgrade_tls() {
 
     // An upgrade may resend the request body, but only to the same host.
     for (host, reason) in [("127.0.0.1", None), ("localhost", Some(Reason::RedirectInvalid))] {
-        let tls_server = https_server(ca.acceptor(&["127.0.0.1", "localhost"]), ok_response("safe")).await;
+        let tls_server =
+            https_server(ca.acceptor(&["127.0.0.1", "localhost"]), ok_response("safe")).await;
         let location = format!("https://{host}:{}/", tls_server.address.port());
         let upgrade_server = Server::with_response(redirect(308, &location)).await;
         let post = json!({ "http": { "method": "POST", "body": "x" } });
-        let observation =
-            probe::run(&context_with_ca(&ca), &monitor(&upgrade_server.url("/"), post), &check_id()).await;
+        let observation = probe::run(
+            &context_with_ca(&ca),
+            &monitor(&upgrade_server.url("/"), post),
+            &check_id(),
+        )
+        .await;
         assert_eq!(observation.reason, reason, "{observation:?}");
     }
 }
@@ -265,7 +286,10 @@ async fn incomplete_handshake_reports_timeout_or_reset() {
             assert_failed(&check_https(&context, &server, overrides()).await, reason);
             let observation = crate::probe::tcp::check(&context, "tls", &server, overrides()).await;
             assert_failed(&observation, reason);
-            assert!(observation.phases.tls.is_some() && observation.certificate_expires_s.is_none(), "{observation:?}");
+            assert!(
+                observation.phases.tls.is_some() && observation.certificate_expires_s.is_none(),
+                "{observation:?}"
+            );
         }
     }
 }
@@ -325,7 +349,8 @@ async fn sni_contains_normalised_server_name() {
         ("good.test", json!({ "server_name": "127.0.0.1" }), "nobody"),
     ] {
         let target = format!("https://{host}:{}/", server.address.port());
-        let mut overrides = json!({ "tls": options, "expect": { "body": format!("for {expected_sni}.") } });
+        let mut overrides =
+            json!({ "tls": options, "expect": { "body": format!("for {expected_sni}.") } });
         if !host.starts_with("127") {
             overrides["network"] = json!({ "addresses": ["127.0.0.1"] });
         }

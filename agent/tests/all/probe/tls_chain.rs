@@ -1,8 +1,11 @@
 //! Tests for the expiry of the issuers in a server's certificate chain.
 
-use crate::probe::tls::{check_https, start_of_year, https_server, clock_offset_for_year};
+use crate::probe::tls::{check_https, clock_offset_for_year, https_server, start_of_year};
 use crate::support::certificates::{acceptor, leaf_params};
-use crate::support::serving::{FakeResolver, Server, context_with, assert_outcome, assert_failed, loopback_settings, ok_response, roots_with_pem};
+use crate::support::serving::{
+    FakeResolver, Server, assert_failed, assert_outcome, context_with, loopback_settings,
+    ok_response, roots_with_pem,
+};
 use hyperverge_agent::probe::{ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use rcgen::{
@@ -69,7 +72,8 @@ async fn certificates_beyond_trust_anchor_are_ignored() {
     let trusted_root = root_ca("Root X", &shared_key, 2095);
     let expired_root = root_ca("Root X", &shared_key, 2020);
     let old_root = root_ca("Old Root", &generate_key(), 2095);
-    let cross_signed = ca_params("Root X", 2020).signed_by(&shared_key, &old_root).expect("a certificate");
+    let cross_signed =
+        ca_params("Root X", 2020).signed_by(&shared_key, &old_root).expect("a certificate");
     let context = context_with_root(trusted_root.pem());
     let unverified = json!({ "http": { "verify": false } });
 
@@ -80,9 +84,13 @@ async fn certificates_beyond_trust_anchor_are_ignored() {
         assert_eq!(chain_expires_s(&observation), start_of_year(2090));
 
         // Without verification there is no trust anchor, so every issuer in the chain counts.
-        let observation = check_https(&context, &server, with_chain_days(7, unverified.clone())).await;
+        let observation =
+            check_https(&context, &server, with_chain_days(7, unverified.clone())).await;
         assert_failed(&observation, Reason::ChainDays);
-        assert!(observation.message.contains("depends on that of \"Root X\", which"), "{observation:?}");
+        assert!(
+            observation.message.contains("depends on that of \"Root X\", which"),
+            "{observation:?}"
+        );
         assert_eq!(chain_expires_s(&observation), start_of_year(2020));
     }
 }
@@ -92,7 +100,8 @@ async fn chain_expiry_depends_on_monitor_trust_anchor() {
     let shared_key = generate_key();
     let trusted_root = root_ca("Root X", &shared_key, 2095);
     let old_root = root_ca("Old Root", &generate_key(), 2095);
-    let cross_signed = ca_params("Root X", 2085).signed_by(&shared_key, &old_root).expect("a certificate");
+    let cross_signed =
+        ca_params("Root X", 2085).signed_by(&shared_key, &old_root).expect("a certificate");
     let server = serve(&trusted_root, &[cross_signed.der()]).await;
     let context = context_with_root(old_root.pem());
 
@@ -121,7 +130,11 @@ async fn expiring_intermediate_is_identified_in_message() {
 
     // Start an hour after midnight, so that the day count can't change during the test.
     context.set_clock_offset(clock_offset_for_year(2088) + 3_600_000_000);
-    assert_outcome(&check_https(&context, &server, with_chain_days(365, json!({}))).await, Outcome::Ok, None);
+    assert_outcome(
+        &check_https(&context, &server, with_chain_days(365, json!({}))).await,
+        Outcome::Ok,
+        None,
+    );
     let observation = check_https(&context, &server, with_chain_days(370, json!({}))).await;
     assert_failed(&observation, Reason::ChainDays);
     let expected = "the certificate depends on that of \"Between\", which is good for 365 more days, \

@@ -1,9 +1,10 @@
 //! Tests the `tls` options of HTTPS checks: custom CAs, pins, server names and client certificates.
 
-use crate::probe::tls::{check_https, https_server, context_with_ca};
+use crate::probe::tls::{check_https, context_with_ca, https_server};
 use crate::support::certificates::{TestCa, leaf_params, self_signed_acceptor};
 use crate::support::serving::{
-    FakeResolver, Server, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response, redirect,
+    FakeResolver, Server, assert_failed, assert_outcome, check_id, context_with, loopback_settings,
+    monitor, ok_response, redirect,
 };
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -61,7 +62,11 @@ async fn self_signed_certificate_is_trusted_when_configured() {
         let target = format!("https://{}/", server.address);
         let observation = probe::run(&context, &monitor(&target, with_ca), &check_id()).await;
         assert_failed(&observation, Reason::TlsWrongHost);
-        assert!(observation.message.ends_with("is for another host: good.test"), "{}", observation.message);
+        assert!(
+            observation.message.ends_with("is for another host: good.test"),
+            "{}",
+            observation.message
+        );
 
         let mut expired = leaf_params(&["good.test"]);
         expired.not_after = rcgen::date_time_ymd(2020, 1, 1);
@@ -92,7 +97,10 @@ async fn pins_are_enforced_with_and_without_verification() {
 
     // A verification error takes precedence over a pin mismatch.
     let pinned = json!({ "tls": { "pins": [wrong_pin] } });
-    assert_failed(&check_https(&public_roots_context(), &server, pinned).await, Reason::TlsIncompleteChain);
+    assert_failed(
+        &check_https(&public_roots_context(), &server, pinned).await,
+        Reason::TlsIncompleteChain,
+    );
 }
 
 #[tokio::test]
@@ -126,7 +134,11 @@ fn mtls_acceptor(ca: &TestCa, version: &'static SupportedProtocolVersion) -> Tls
     TlsAcceptor::from(Arc::new(config))
 }
 
-async fn check_with_client_cert(context: &ProbeContext, server: &Server, ca: &TestCa) -> Observation {
+async fn check_with_client_cert(
+    context: &ProbeContext,
+    server: &Server,
+    ca: &TestCa,
+) -> Observation {
     let (certificate, key) = ca.issue(CertificateParams::new([]).expect("parameters"));
     let tls = json!({ "certificate": certificate.pem(), "key": key.serialize_pem() });
     check_https(context, server, json!({ "tls": tls })).await
@@ -154,7 +166,8 @@ async fn mtls_succeeds_only_with_trusted_client_certificate() {
 async fn client_certificate_is_not_sent_cross_origin() {
     let ca = TestCa::new();
     let context = context_with_ca(&ca);
-    let other_server = https_server(mtls_acceptor(&ca, &rustls::version::TLS13), ok_response("welcome")).await;
+    let other_server =
+        https_server(mtls_acceptor(&ca, &rustls::version::TLS13), ok_response("welcome")).await;
     let other_url = format!("https://good.test:{}/", other_server.address.port());
     let server = https_server(ca.acceptor(&["good.test"]), redirect(302, &other_url)).await;
     let observation = check_with_client_cert(&context, &server, &ca).await;
@@ -203,12 +216,13 @@ async fn post_handshake_client_certificate_rejection_is_detected() {
                         json!({ "certificate": certificate.pem(), "key": key.serialize_pem() });
                 }
                 overrides["tcp"] = tcp.clone();
-                let observation = crate::probe::tcp::check(&context, kind, &server, overrides).await;
+                let observation =
+                    crate::probe::tcp::check(&context, kind, &server, overrides).await;
                 if is_rejected {
-assert_failed(&observation, Reason::TlsClientCertificate)
-} else {
-assert_outcome(&observation, Outcome::Ok, None)
-}
+                    assert_failed(&observation, Reason::TlsClientCertificate)
+                } else {
+                    assert_outcome(&observation, Outcome::Ok, None)
+                }
             }
         }
     }

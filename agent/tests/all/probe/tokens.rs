@@ -1,7 +1,8 @@
 //! Tests for OAuth 2.0 (`http.auth.oauth2`) and other credentials in HTTP-based probes.
 
 use crate::support::serving::{
-    Server, http_response, check, check_id, test_context, assert_outcome, assert_failed, header, monitor, ok_response,
+    Server, assert_failed, assert_outcome, check, check_id, header, http_response, monitor,
+    ok_response, test_context,
 };
 use futures_util::future::join_all;
 use hyperverge_agent::probe::PreparedMonitor;
@@ -41,8 +42,9 @@ const BASIC_AUTH_HEADER: &str = "Basic bWU6czNjcmV0JTJC";
 async fn start_api(min_token: u32) -> Server {
     Server::with_handler(move |request| {
         let authorization = header(request, "authorization").unwrap_or_default();
-        let number =
-            authorization.strip_prefix("Bearer s3cret-token-").and_then(|suffix| suffix.parse::<u32>().ok());
+        let number = authorization
+            .strip_prefix("Bearer s3cret-token-")
+            .and_then(|suffix| suffix.parse::<u32>().ok());
         match header(request, "sec-websocket-key") {
             _ if number < Some(min_token) => http_response("401 No", "", &authorization),
             None => ok_response(""),
@@ -66,12 +68,16 @@ async fn monitors_share_one_token() {
         let api = start_api(1).await;
         let context = test_context();
         let prepare = |n| {
-            PreparedMonitor::new(&context, &monitor(&api.url(&format!("/{n}")), json!({ "http": http })))
+            PreparedMonitor::new(
+                &context,
+                &monitor(&api.url(&format!("/{n}")), json!({ "http": http })),
+            )
         };
         let monitors: Vec<_> = (0..20).map(prepare).collect();
         let id = check_id();
         for observation in
-            join_all(monitors.iter().chain(&monitors).map(|prepared| prepared.run(&context, &id))).await
+            join_all(monitors.iter().chain(&monitors).map(|prepared| prepared.run(&context, &id)))
+                .await
         {
             assert_outcome(&observation, Outcome::Ok, None);
         }
@@ -100,8 +106,9 @@ async fn persistent_rejection_renews_token_only_once() {
     let context = test_context();
     let accepting = start_api(1).await;
     let rejecting = start_api(u32::MAX).await;
-    let [accepting, rejecting] = [&accepting, &rejecting]
-        .map(|server| PreparedMonitor::new(&context, &monitor(&server.url("/"), json!({ "http": http }))));
+    let [accepting, rejecting] = [&accepting, &rejecting].map(|server| {
+        PreparedMonitor::new(&context, &monitor(&server.url("/"), json!({ "http": http })))
+    });
     for _ in 0..5 {
         assert_outcome(&accepting.run(&context, &check_id()).await, Outcome::Ok, None);
         let observation = rejecting.run(&context, &check_id()).await;

@@ -1,8 +1,8 @@
 //! Tests the DNS probe against BIND, Unbound, dnsdist and aioquic.
 
 use crate::conformance::servers::{
-    TestCa, BIG_TXT_RECORD_COUNT, BIND_NAME, Bind, DNSDIST_NAME, DOQ_NAME, Dnsdist, DoqServer, UNBOUND_NAME,
-    Unbound, reserved_port, roots_with_pem,
+    BIG_TXT_RECORD_COUNT, BIND_NAME, Bind, DNSDIST_NAME, DOQ_NAME, Dnsdist, DoqServer, TestCa,
+    UNBOUND_NAME, Unbound, reserved_port, roots_with_pem,
 };
 use hyperverge_agent::probe::dns::NameServers;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
@@ -55,13 +55,21 @@ impl DnsTester<'_> {
         let observation = self.query(target, "A", overrides).await;
         let transport = self.transport;
         assert_eq!(observation.reason, Some(reason), "{target} over {transport}: {observation:?}");
-        assert_eq!(observation.outcome, Outcome::Fail, "{target} over {transport}: {observation:?}");
+        assert_eq!(
+            observation.outcome,
+            Outcome::Fail,
+            "{target} over {transport}: {observation:?}"
+        );
     }
 
     async fn assert_succeeds(&self, target: &str, record: &str, overrides: Value) -> Observation {
         let observation = self.query(target, record, overrides).await;
         let transport = self.transport;
-        assert_eq!(observation.outcome, Outcome::Ok, "{target} {record} over {transport}: {observation:?}");
+        assert_eq!(
+            observation.outcome,
+            Outcome::Ok,
+            "{target} {record} over {transport}: {observation:?}"
+        );
         assert_eq!(observation.address, Some(self.server));
 
         let phases = observation.phases;
@@ -162,7 +170,10 @@ async fn truncated_response_retries_over_tcp() {
         let observation = tester.assert_succeeds("big.example.test", "TXT", json!({})).await;
         assert_eq!(dns_facts(&observation).answers.len(), BIG_TXT_RECORD_COUNT);
         assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
-        assert!(observation.phases.connect.is_some() && observation.phases.transfer.is_some(), "{observation:?}");
+        assert!(
+            observation.phases.connect.is_some() && observation.phases.transfer.is_some(),
+            "{observation:?}"
+        );
     }
 }
 
@@ -172,7 +183,9 @@ async fn unbound_returns_non_authoritative_answers() {
     let bind = Bind::start(&ca);
     let unbound = Unbound::start(&ca, bind.plain);
     let context = new_context(&ca, vec![unbound.plain]);
-    for tester in all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME) {
+    for tester in
+        all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)
+    {
         let overrides = json!({ "expect": { "answers": ["192.0.2.1"], "authoritative": false } });
         tester.assert_succeeds("alias.example.test", "A", overrides).await;
         tester.assert_fails("gone.example.test", json!({}), Reason::DnsNxdomain).await;
@@ -186,16 +199,21 @@ async fn unbound_returns_non_authoritative_answers() {
     }
 
     let wrong_url = format!("https://{}/elsewhere", unbound.https);
-    let tester = all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[3];
+    let tester =
+        all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[3];
     let dns = json!({ "dns": { "server": wrong_url, "transport": "https" } });
     tester.assert_fails("www.example.test", dns, Reason::Status).await;
 
     // Query Unbound as the system resolver, which is exempt from the egress policy.
     let system_resolver = json!({ "dns": { "record": "MX" } });
-    let observation = all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[0]
-        .assert_succeeds("example.test", "MX", system_resolver)
-        .await;
-    assert_eq!(dns_facts(&observation).answers, ["10 mail.example.test.", "20 backup.example.test."]);
+    let observation =
+        all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[0]
+            .assert_succeeds("example.test", "MX", system_resolver)
+            .await;
+    assert_eq!(
+        dns_facts(&observation).answers,
+        ["10 mail.example.test.", "20 backup.example.test."]
+    );
 }
 
 #[tokio::test]
@@ -204,8 +222,12 @@ async fn dnsdist_errors_map_to_reasons() {
     let bind = Bind::start(&ca);
     let dnsdist = Dnsdist::start(&ca, bind.plain);
     let context = new_context(&ca, Vec::new());
-    for tester in all_transports(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME) {
-        tester.assert_succeeds("www.example.test", "A", expect_answers(&["192.0.2.1", "192.0.2.2"])).await;
+    for tester in
+        all_transports(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME)
+    {
+        tester
+            .assert_succeeds("www.example.test", "A", expect_answers(&["192.0.2.1", "192.0.2.2"]))
+            .await;
         for (name, reason) in [
             ("nxdomain.test", Reason::DnsNxdomain),
             ("servfail.test", Reason::DnsServfail),
@@ -216,7 +238,8 @@ async fn dnsdist_errors_map_to_reasons() {
         }
         let spoofed = json!({ "expect": { "answers": ["192.0.2.1"] } });
         tester.assert_fails("spoof.test", spoofed, Reason::DnsAnswer).await;
-        let observation = tester.assert_succeeds("cut.test", "A", expect_answers(&["192.0.2.77"])).await;
+        let observation =
+            tester.assert_succeeds("cut.test", "A", expect_answers(&["192.0.2.77"])).await;
         assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
     }
 
@@ -234,8 +257,14 @@ async fn dns_over_quic_interoperates_with_aioquic() {
     let ca = TestCa::new();
     let doq = DoqServer::start(&ca);
     let context = new_context(&ca, Vec::new());
-    let tester = DnsTester { context: &context, server: doq.address, transport: "quic", server_name: DOQ_NAME };
-    let observation = tester.assert_succeeds("good.example.test", "A", expect_answers(&["192.0.2.1"])).await;
+    let tester = DnsTester {
+        context: &context,
+        server: doq.address,
+        transport: "quic",
+        server_name: DOQ_NAME,
+    };
+    let observation =
+        tester.assert_succeeds("good.example.test", "A", expect_answers(&["192.0.2.1"])).await;
     assert!(dns_facts(&observation).authoritative);
     for (name, timeout, reason) in [
         ("none.example.test", "10s", Reason::DnsNxdomain),
@@ -259,7 +288,8 @@ async fn frozen_server_times_out_and_closed_port_is_refused() {
     let context = new_context(&ca, Vec::new());
     let short_timeout = || json!({ "timeout": "500ms" });
     bind.daemon.freeze();
-    let [udp, tcp, tls, https] = all_transports(&context, (bind.plain, bind.tls, bind.https), BIND_NAME);
+    let [udp, tcp, tls, https] =
+        all_transports(&context, (bind.plain, bind.tls, bind.https), BIND_NAME);
     for tester in [udp, tcp] {
         tester.assert_fails("www.example.test", short_timeout(), Reason::DnsTimeout).await;
     }
@@ -274,6 +304,7 @@ async fn frozen_server_times_out_and_closed_port_is_refused() {
 
     // QUIC times out instead, because the kernel doesn't report a closed port to an unconnected
     // socket.
-    let quic = DnsTester { context: &context, server: closed, transport: "quic", server_name: DOQ_NAME };
+    let quic =
+        DnsTester { context: &context, server: closed, transport: "quic", server_name: DOQ_NAME };
     quic.assert_fails("www.example.test", short_timeout(), Reason::TimeoutTls).await;
 }

@@ -29,7 +29,10 @@ fn with_version(version: &str) -> Value {
 
 /// Returns the test cases as tuples of scheme, address, configured HTTP version and expected HTTP
 /// version.
-fn version_cases(site: &Site, supports_http3: bool) -> Vec<(&'static str, SocketAddr, &'static str, &'static str)> {
+fn version_cases(
+    site: &Site,
+    supports_http3: bool,
+) -> Vec<(&'static str, SocketAddr, &'static str, &'static str)> {
     let mut cases = vec![
         ("http", site.http_addr, "auto", "1.1"),
         ("http", site.http_addr, "1.1", "1.1"),
@@ -56,7 +59,11 @@ async fn assert_conformance(site: &Site, supports_http3: bool) {
         };
         let observation = site.check(scheme, address, "/", with_version(configured)).await;
         assert_outcome(&observation, Outcome::Ok, None);
-        assert_eq!((http_version(&observation), observation.status), (negotiated, Some(200)), "{observation:?}");
+        assert_eq!(
+            (http_version(&observation), observation.status),
+            (negotiated, Some(200)),
+            "{observation:?}"
+        );
         let phases = observation.phases;
         assert_eq!(phases.tls.is_some(), scheme == "https", "{phases:?}");
         assert_eq!(phases.connect.is_some(), negotiated != "3", "{phases:?}");
@@ -65,7 +72,11 @@ async fn assert_conformance(site: &Site, supports_http3: bool) {
 
         let observation = site.check(scheme, address, "/down", spec_with(json!({}))).await;
         assert_failed(&observation, Reason::Status);
-        assert_eq!((observation.status, observation.sample.starts_with(b"down")), (Some(503), true), "{observation:?}");
+        assert_eq!(
+            (observation.status, observation.sample.starts_with(b"down")),
+            (Some(503), true),
+            "{observation:?}"
+        );
         let wrong_body = spec_with(json!({ "expect": { "body": "all is lost" } }));
         assert_failed(&site.check(scheme, address, "/", wrong_body).await, Reason::Body);
 
@@ -135,20 +146,27 @@ async fn unsupported_http_version_fails_check() {
 async fn certificates_are_verified_for_all_http_versions() {
     let site = Site::caddy().await;
     for configured in ["1.1", "2", "3"] {
-        let wrong_name = json!({ "http": { "version": configured }, "tls": { "server_name": "other.test" } });
+        let wrong_name =
+            json!({ "http": { "version": configured }, "tls": { "server_name": "other.test" } });
         let observation = site.check("https", site.https_addr, "/", wrong_name).await;
         assert_failed(&observation, Reason::TlsWrongHost);
 
         let other_ca = crate::conformance::servers::TestCa::new();
-        let wrong_ca = json!({ "http": { "version": configured }, "tls": { "ca": other_ca.pem() } });
+        let wrong_ca =
+            json!({ "http": { "version": configured }, "tls": { "ca": other_ca.pem() } });
         let observation = site.check("https", site.https_addr, "/", wrong_ca).await;
         assert_failed(&observation, Reason::TlsUnknownIssuer);
 
         let observation = site.check("https", site.https_addr, "/", with_version(configured)).await;
-        let tls = observation.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
+        let tls =
+            observation.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
         assert_eq!((tls.version.as_str(), tls.fingerprint.len()), ("1.3", 64), "{tls:?}");
         let unverified = json!({ "http": { "version": configured, "verify": false }, "tls": { "server_name": "other.test" } });
-        assert_outcome(&site.check("https", site.https_addr, "/", unverified).await, Outcome::Ok, None);
+        assert_outcome(
+            &site.check("https", site.https_addr, "/", unverified).await,
+            Outcome::Ok,
+            None,
+        );
     }
 }
 
@@ -205,7 +223,11 @@ async fn basic_auth_requires_correct_password() {
         json!({ "http": { "auth": { "basic": basic } } })
     };
     for (scheme, address) in [("http", site.http_addr), ("https", site.https_addr)] {
-        assert_outcome(&site.check(scheme, address, "/private", basic_auth("secret")).await, Outcome::Ok, None);
+        assert_outcome(
+            &site.check(scheme, address, "/private", basic_auth("secret")).await,
+            Outcome::Ok,
+            None,
+        );
         let observation = site.check(scheme, address, "/private", basic_auth("guess")).await;
         assert_failed(&observation, Reason::Status);
         assert_eq!(observation.status, Some(401));
@@ -233,7 +255,8 @@ async fn redirect_from_nginx_to_caddy_is_followed() {
     let dir = tempfile::tempdir().expect("a folder");
     let nginx_address = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
     let caddy_port = caddy.https_addr.port();
-    let server = format!("server {{ listen {nginx_address}; return 301 https://127.0.0.1:{caddy_port}/; }}");
+    let server =
+        format!("server {{ listen {nginx_address}; return 301 https://127.0.0.1:{caddy_port}/; }}");
     let _nginx = crate::conformance::servers::start_nginx(dir, &server, &[nginx_address]);
 
     let spec = json!({

@@ -1,7 +1,9 @@
 //! A test site that nginx and Caddy serve identically over all their HTTP versions. It proxies to a
 //! backend whose behaviour depends on the request path.
 
-use crate::conformance::servers::{TestCa, Daemon, start_caddy, start_nginx, reserved_port, roots_with_pem};
+use crate::conformance::servers::{
+    Daemon, TestCa, reserved_port, roots_with_pem, start_caddy, start_nginx,
+};
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -49,7 +51,8 @@ impl Site {
         std::fs::write(dir.path().join("ca.pem"), ca.pem()).expect("ca.pem");
         std::fs::write(dir.path().join("users"), "mo:{PLAIN}secret\n").expect("users");
 
-        let [http_addr, https_addr, http1_only_addr, mtls_addr] = [reserve_address(), reserve_address(), reserve_address(), reserve_address()];
+        let [http_addr, https_addr, http1_only_addr, mtls_addr] =
+            [reserve_address(), reserve_address(), reserve_address(), reserve_address()];
         let locations = format!(
             r#"
             location = / {{ return 200 "all is well\n"; }}
@@ -82,8 +85,17 @@ impl Site {
             }}"
         );
 
-        let daemon = start_nginx(dir, &servers, &[http_addr, https_addr, http1_only_addr, mtls_addr]);
-        Self { ca, http_addr, https_addr, http1_only_addr, mtls_addr, _daemon: daemon, _backend: backend }
+        let daemon =
+            start_nginx(dir, &servers, &[http_addr, https_addr, http1_only_addr, mtls_addr]);
+        Self {
+            ca,
+            http_addr,
+            https_addr,
+            http1_only_addr,
+            mtls_addr,
+            _daemon: daemon,
+            _backend: backend,
+        }
     }
 
     pub(crate) async fn caddy() -> Self {
@@ -114,7 +126,8 @@ impl Site {
             }}
             "#
         );
-        let site_address = |scheme: &str, address: SocketAddr| format!("{scheme}://:{}", address.port());
+        let site_address =
+            |scheme: &str, address: SocketAddr| format!("{scheme}://:{}", address.port());
         let sites = format!(
             "{} {{
                 bind 127.0.0.1
@@ -132,7 +145,15 @@ impl Site {
         let daemon = start_caddy(dir, &sites, &[http_addr, https_addr]);
         let http1_only_addr = https_addr;
         let mtls_addr = https_addr;
-        Self { ca, http_addr, https_addr, http1_only_addr, mtls_addr, _daemon: daemon, _backend: backend }
+        Self {
+            ca,
+            http_addr,
+            https_addr,
+            http1_only_addr,
+            mtls_addr,
+            _daemon: daemon,
+            _backend: backend,
+        }
     }
 
     /// Runs a check of `path` at `address`, applying `overrides` to the monitor.

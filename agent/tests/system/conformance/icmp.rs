@@ -59,7 +59,12 @@ pub(crate) fn icmp_facts(observation: &Observation) -> &IcmpFacts {
 }
 
 #[track_caller]
-pub(crate) fn assert_outcome(observation: &Observation, outcome: Outcome, reason: Option<Reason>, expected_message: &str) {
+pub(crate) fn assert_outcome(
+    observation: &Observation,
+    outcome: Outcome,
+    reason: Option<Reason>,
+    expected_message: &str,
+) {
     assert_eq!((observation.outcome, observation.reason), (outcome, reason), "{observation:?}");
     assert!(observation.message.contains(expected_message), "{observation:?}");
 }
@@ -97,12 +102,14 @@ async fn assert_hosts_reply() {
 
 #[test]
 fn ping_succeeds_with_ping_sockets() {
-    Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run("icmp::ping_succeeds_with_ping_sockets", assert_hosts_reply);
+    Network::new(&[ROUTED_NETWORK, PING_SOCKETS])
+        .run("icmp::ping_succeeds_with_ping_sockets", assert_hosts_reply);
 }
 
 #[test]
 fn ping_succeeds_with_raw_sockets() {
-    Network::new(&[ROUTED_NETWORK, RAW_SOCKETS]).run("icmp::ping_succeeds_with_raw_sockets", assert_hosts_reply);
+    Network::new(&[ROUTED_NETWORK, RAW_SOCKETS])
+        .run("icmp::ping_succeeds_with_raw_sockets", assert_hosts_reply);
 }
 
 async fn assert_errors_reported() {
@@ -120,7 +127,11 @@ async fn assert_errors_reported() {
         let icmp = json!({ "packets": 3, "spacing": "1s" });
         let observation = check(target, json!({ "timeout": "10s", "icmp": icmp })).await;
         assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpUnreachable), expected);
-        assert_eq!((icmp_facts(&observation).sent, icmp_facts(&observation).received), (3, 0), "{observation:?}");
+        assert_eq!(
+            (icmp_facts(&observation).sent, icmp_facts(&observation).received),
+            (3, 0),
+            "{observation:?}"
+        );
         assert_eq!(observation.phases.processing, None);
     }
 
@@ -169,7 +180,8 @@ fn blackholed_target_reports_no_reply() {
             let expected = "203.0.113.3 answered none of 3 echo requests within 300ms";
             assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpNoReply), expected);
             assert_eq!((icmp_facts(&observation).sent, icmp_facts(&observation).received), (3, 0));
-            let observation = check("203.0.113.3", json!({ "timeout": "300ms", "invert": true })).await;
+            let observation =
+                check("203.0.113.3", json!({ "timeout": "300ms", "invert": true })).await;
             assert_outcome(&observation, Outcome::Ok, None, "");
         },
     );
@@ -180,7 +192,8 @@ fn silent_address_falls_back_to_next() {
     let test = "icmp::silent_address_falls_back_to_next";
     Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run(test, || async {
         let network = json!({ "addresses": ["203.0.113.3", "198.51.100.2"] });
-        let overrides = json!({ "network": network, "timeout": "10s", "expect": { "latency": "1s" } });
+        let overrides =
+            json!({ "network": network, "timeout": "10s", "expect": { "latency": "1s" } });
         let observation = check("both.example", overrides).await;
         assert_no_loss(&observation);
         assert_eq!(
@@ -197,7 +210,12 @@ fn missing_route_reports_unsupported() {
         for target in ["192.0.2.1", "2001:db8::1"] {
             let observation = check(target, json!({})).await;
             let reason = Some(Reason::UnsupportedFamily);
-            assert_outcome(&observation, Outcome::Unsupported, reason, "the agent's host has no route to");
+            assert_outcome(
+                &observation,
+                Outcome::Unsupported,
+                reason,
+                "the agent's host has no route to",
+            );
         }
 
         // A dual-stack name succeeds as long as one of its addresses is reachable.
@@ -205,7 +223,12 @@ fn missing_route_reports_unsupported() {
         assert_no_loss(&check("both.example", json!({ "network": network })).await);
         let network = json!({ "addresses": ["2001:db8::1"], "family": "ipv6" });
         let observation = check("one.example", json!({ "network": network })).await;
-        assert_outcome(&observation, Outcome::Unsupported, Some(Reason::UnsupportedFamily), "no route");
+        assert_outcome(
+            &observation,
+            Outcome::Unsupported,
+            Some(Reason::UnsupportedFamily),
+            "no route",
+        );
     });
 }
 
@@ -228,7 +251,10 @@ fn packaged_sysctl_allows_unprivileged_ping() {
     let packaged_sysctl = include_str!("../../../../packaging/systemd/hyperverge-agent.sysctl");
     // Only one group is mapped into the namespace, so the test applies a narrower range than the
     // package does.
-    assert!(packaged_sysctl.contains("\n-net.ipv4.ping_group_range = 0 2147483647\n"), "{packaged_sysctl}");
+    assert!(
+        packaged_sysctl.contains("\n-net.ipv4.ping_group_range = 0 2147483647\n"),
+        "{packaged_sysctl}"
+    );
     let setup = ["ip link set lo up\n", PING_SOCKETS];
     let test = "icmp::packaged_sysctl_allows_unprivileged_ping";
     Network::new(&setup).without_capability("all").run(test, || async {
@@ -242,37 +268,46 @@ fn packaged_sysctl_allows_unprivileged_ping() {
 
 #[test]
 fn concurrent_checks_share_socket() {
-    Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run("icmp::concurrent_checks_share_socket", || async {
-        let allow = vec!["0.0.0.0/0".parse().expect("a network")];
-        let settings = ProbeSettings { egress: EgressPolicy { allow }, ..ProbeSettings::default() };
-        let context = ProbeContext::new(settings).expect("a context");
+    Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run(
+        "icmp::concurrent_checks_share_socket",
+        || async {
+            let allow = vec!["0.0.0.0/0".parse().expect("a network")];
+            let settings =
+                ProbeSettings { egress: EgressPolicy { allow }, ..ProbeSettings::default() };
+            let context = ProbeContext::new(settings).expect("a context");
 
-        let checks = (0..300).map(|number| {
-            let context = context.clone();
-            tokio::spawn(async move {
-                // Mix in a few unreachable targets, whose errors make other sends on the shared
-                // socket fail. Use only a few, because Linux sends bursts of at most five errors
-                // for these routes.
-                let (target, packets) = match number {
-                    40 | 90 | 150 | 250 => ("203.0.113.1", 1),
-                    even if even % 2 == 0 => ("127.0.0.1", 3),
-                    _ => ("198.51.100.2", 3),
-                };
-                let icmp = json!({ "packets": packets, "spacing": "10ms" });
-                let spec = monitor(target, json!({ "timeout": "20s", "icmp": icmp }));
-                (target, probe::run(&context, &spec, &check_id()).await)
-            })
-        });
+            let checks = (0..300).map(|number| {
+                let context = context.clone();
+                tokio::spawn(async move {
+                    // Mix in a few unreachable targets, whose errors make other sends on the shared
+                    // socket fail. Use only a few, because Linux sends bursts of at most five errors
+                    // for these routes.
+                    let (target, packets) = match number {
+                        40 | 90 | 150 | 250 => ("203.0.113.1", 1),
+                        even if even % 2 == 0 => ("127.0.0.1", 3),
+                        _ => ("198.51.100.2", 3),
+                    };
+                    let icmp = json!({ "packets": packets, "spacing": "10ms" });
+                    let spec = monitor(target, json!({ "timeout": "20s", "icmp": icmp }));
+                    (target, probe::run(&context, &spec, &check_id()).await)
+                })
+            });
 
-        for result in futures_util::future::join_all(checks).await {
-            let (target, observation) = result.expect("no panic");
-            match target {
-                "203.0.113.1" => assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpUnreachable), ""),
-                _ => assert_no_loss(&observation),
+            for result in futures_util::future::join_all(checks).await {
+                let (target, observation) = result.expect("no panic");
+                match target {
+                    "203.0.113.1" => assert_outcome(
+                        &observation,
+                        Outcome::Fail,
+                        Some(Reason::IcmpUnreachable),
+                        "",
+                    ),
+                    _ => assert_no_loss(&observation),
+                }
             }
-        }
 
-        let descriptors = std::fs::read_dir("/proc/self/fd").expect("proc").count();
-        assert!(descriptors < 40, "{descriptors} descriptors");
-    });
+            let descriptors = std::fs::read_dir("/proc/self/fd").expect("proc").count();
+            assert!(descriptors < 40, "{descriptors} descriptors");
+        },
+    );
 }

@@ -1,7 +1,7 @@
 //! Tests the ICMP probe against a scripted host whose replies are lost, duplicated, delayed,
 //! spoofed or invalid.
 
-use crate::conformance::icmp::{check, assert_outcome, icmp_facts};
+use crate::conformance::icmp::{assert_outcome, check, icmp_facts};
 use crate::conformance::network::{Network, run_in_each};
 use crate::conformance::servers::echo::{EchoReply, spawn_responder};
 use hyperverge_agent::clock;
@@ -24,11 +24,9 @@ fn networks() -> [Network; 2] {
 #[test]
 fn packet_loss_thresholds_apply() {
     run_in_each(networks(), "icmp_answers::packet_loss_thresholds_apply", || async {
-        spawn_responder(
-            |index, request| {
-                if index % 4 == 0 { vec![EchoReply::for_request(request)] } else { Vec::new() }
-            },
-        );
+        spawn_responder(|index, request| {
+            if index % 4 == 0 { vec![EchoReply::for_request(request)] } else { Vec::new() }
+        });
 
         let icmp = json!({ "packets": 20, "spacing": "10ms" });
         for (expect, warn, outcome, reason, expected) in [
@@ -48,10 +46,15 @@ fn packet_loss_thresholds_apply() {
                 "15 of 20 echo requests (75%) stayed unanswered, expected at most 74%",
             ),
         ] {
-            let overrides = json!({ "icmp": icmp, "timeout": "600ms", "expect": expect, "warn": warn });
+            let overrides =
+                json!({ "icmp": icmp, "timeout": "600ms", "expect": expect, "warn": warn });
             let observation = check("127.0.0.1", overrides).await;
             assert_outcome(&observation, outcome, reason, expected);
-            assert_eq!((icmp_facts(&observation).sent, icmp_facts(&observation).received), (20, 5), "{observation:?}");
+            assert_eq!(
+                (icmp_facts(&observation).sent, icmp_facts(&observation).received),
+                (20, 5),
+                "{observation:?}"
+            );
         }
     });
 }
@@ -64,7 +67,11 @@ fn duplicate_replies_count_once() {
         let overrides = json!({ "icmp": icmp, "expect": { "loss": 0 } });
         let observation = check("127.0.0.1", overrides).await;
         assert_outcome(&observation, Outcome::Ok, None, "");
-        assert_eq!((icmp_facts(&observation).sent, icmp_facts(&observation).received), (10, 10), "{observation:?}");
+        assert_eq!(
+            (icmp_facts(&observation).sent, icmp_facts(&observation).received),
+            (10, 10),
+            "{observation:?}"
+        );
     });
 }
 
@@ -88,7 +95,12 @@ fn invalid_replies_are_ignored() {
         });
 
         let observation = check("127.0.0.1", json!({ "timeout": "500ms" })).await;
-        assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpNoReply), "answered none of 3");
+        assert_outcome(
+            &observation,
+            Outcome::Fail,
+            Some(Reason::IcmpNoReply),
+            "answered none of 3",
+        );
     });
 }
 

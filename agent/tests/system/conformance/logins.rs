@@ -34,7 +34,8 @@ fn monitor(kind: &str, port: u16, overrides: Value) -> MonitorSpec {
 /// Runs a check and returns its failure reason and message, or an empty string on success. Also
 /// asserts that the result doesn't contain the password.
 async fn check_reason(context: &ProbeContext, kind: &str, port: u16, overrides: Value) -> String {
-    let observation = probe::run(context, &monitor(kind, port, overrides.clone()), &check_id()).await;
+    let observation =
+        probe::run(context, &monitor(kind, port, overrides.clone()), &check_id()).await;
     let debug_output = format!("{observation:?}");
     assert!(!debug_output.contains("s3cret"), "{kind} {overrides}: {debug_output}");
     match observation.outcome {
@@ -73,7 +74,9 @@ async fn assert_failure_reasons(ca: &TestCa, kind: &str, port: u16, security: &s
 
     if security != "none" {
         let untrusted_context = new_context(Roots::default());
-        let actual = check_reason(&untrusted_context, kind, port, login_options(kind, security, PASSWORD)).await;
+        let actual =
+            check_reason(&untrusted_context, kind, port, login_options(kind, security, PASSWORD))
+                .await;
         assert!(actual.starts_with("tls_"), "{kind}: {actual}");
     }
 }
@@ -87,15 +90,25 @@ fn login_cases(kind: &str, security: &str) -> [(Value, bool); 3] {
 
 /// Runs `cases` repeatedly and asserts each outcome, to show that repeated checks don't get the
 /// agent blocked.
-async fn assert_not_blocked(context: &ProbeContext, kind: &str, port: u16, cases: [(Value, bool); 3]) {
+async fn assert_not_blocked(
+    context: &ProbeContext,
+    kind: &str,
+    port: u16,
+    cases: [(Value, bool); 3],
+) {
     let check_count =
         std::env::var("HYPERVERGE_TEST_CHECKS").map_or(12, |text| text.parse().expect("a number"));
-    let prepared =
-        cases.map(|(overrides, should_succeed)| (PreparedMonitor::new(context, &monitor(kind, port, overrides)), should_succeed));
+    let prepared = cases.map(|(overrides, should_succeed)| {
+        (PreparedMonitor::new(context, &monitor(kind, port, overrides)), should_succeed)
+    });
     for number in 0..check_count {
         let (probe, should_succeed) = &prepared[number % 3];
         let observation = probe.run(context, &check_id()).await;
-        assert_eq!(observation.outcome == Outcome::Ok, *should_succeed, "{kind}, check {number}: {observation:?}");
+        assert_eq!(
+            observation.outcome == Outcome::Ok,
+            *should_succeed,
+            "{kind}, check {number}: {observation:?}"
+        );
     }
 }
 
@@ -106,7 +119,10 @@ async fn imap_probe_interoperates_with_dovecot() {
     let context = new_context(roots_with_pem(ca.pem().as_bytes()));
     assert_failure_reasons(&ca, "imap", imap, "starttls").await;
     assert_not_blocked(&context, "imap", imap, login_cases("imap", "starttls")).await;
-    assert_eq!(check_reason(&context, "imap", imaps, login_options("imap", "tls", PASSWORD)).await, "");
+    assert_eq!(
+        check_reason(&context, "imap", imaps, login_options("imap", "tls", PASSWORD)).await,
+        ""
+    );
 }
 
 #[tokio::test]
@@ -152,18 +168,25 @@ async fn database_probes_log_in_to_mariadb_postgres_and_redis() {
 
     let plaintext_login = json!({ "login": { "username": "plain", "password": PASSWORD } });
     assert!(
-        check_reason(&context, "postgres", postgres, plaintext_login).await.starts_with("unsupported_spec ")
+        check_reason(&context, "postgres", postgres, plaintext_login)
+            .await
+            .starts_with("unsupported_spec ")
     );
 
     for (port, security) in [(redis, "none"), (rediss, "tls")] {
-        let with_password = |password| json!({ "login": { "security": security, "password": password } });
+        let with_password =
+            |password| json!({ "login": { "security": security, "password": password } });
         assert_eq!(check_reason(&context, "redis", port, with_password(PASSWORD)).await, "");
         let rejection = check_reason(&context, "redis", port, with_password("s3cret-wrong")).await;
         assert!(rejection.starts_with("redis_login "), "{rejection}");
     }
 
     let with_password = |password| json!({ "login": { "password": password } });
-    let cases = [(with_password(PASSWORD), true), (with_password("s3cret-wrong"), false), (json!({}), true)];
+    let cases = [
+        (with_password(PASSWORD), true),
+        (with_password("s3cret-wrong"), false),
+        (json!({}), true),
+    ];
     assert_not_blocked(&context, "redis", redis, cases).await;
 }
 
@@ -183,16 +206,36 @@ async fn ssh_probe_verifies_host_keys() {
         let keys = json!({ "ssh": { "host_keys": [fingerprint] }, "assert": ["ssh.version.startsWith(\"OpenSSH\")"] });
         assert_eq!(check_reason(&context, "ssh", port, keys).await, "", "{key_types:?}");
         let wrong_fingerprint = format!("SHA256:{}", "A".repeat(43));
-        let actual = check_reason(&context, "ssh", port, json!({ "ssh": { "host_keys": [wrong_fingerprint] } })).await;
-        assert!(actual.starts_with("ssh_host_key ") && actual.contains(first_fingerprint), "{actual}");
+        let actual = check_reason(
+            &context,
+            "ssh",
+            port,
+            json!({ "ssh": { "host_keys": [wrong_fingerprint] } }),
+        )
+        .await;
+        assert!(
+            actual.starts_with("ssh_host_key ") && actual.contains(first_fingerprint),
+            "{actual}"
+        );
         let with_host_key = |key: &str| json!({ "ssh": { "host_keys": [key] } });
-        let cases = [(with_host_key(fingerprint), true), (with_host_key(&wrong_fingerprint), false), (json!({}), true)];
+        let cases = [
+            (with_host_key(fingerprint), true),
+            (with_host_key(&wrong_fingerprint), false),
+            (json!({}), true),
+        ];
         assert_not_blocked(&context, "ssh", port, cases).await;
     }
 
-    let (_sshd, legacy_port, _) = logins::start_sshd(&["ed25519 -b 256"], "diffie-hellman-group16-sha512");
-    assert!(check_reason(&context, "ssh", legacy_port, json!({})).await.starts_with("unsupported_spec "));
-    for (port, expected) in [(reserved_port(), "connect_refused"), (start_hanging_server(b""), "timeout_processing")] {
+    let (_sshd, legacy_port, _) =
+        logins::start_sshd(&["ed25519 -b 256"], "diffie-hellman-group16-sha512");
+    assert!(
+        check_reason(&context, "ssh", legacy_port, json!({}))
+            .await
+            .starts_with("unsupported_spec ")
+    );
+    for (port, expected) in
+        [(reserved_port(), "connect_refused"), (start_hanging_server(b""), "timeout_processing")]
+    {
         let actual = check_reason(&context, "ssh", port, json!({ "timeout": "1s" })).await;
         assert!(actual.starts_with(expected), "{actual}");
     }

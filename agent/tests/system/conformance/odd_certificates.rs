@@ -2,7 +2,9 @@
 //! compatibility with other clients, and how the rest are reported.
 
 use crate::conformance::servers::{run_openssl, start_openssl_server};
-use crate::conformance::zoo::{SERVER_NAME, reserve_address, check, assert_outcome, tls_facts, context_with_root};
+use crate::conformance::zoo::{
+    SERVER_NAME, assert_outcome, check, context_with_root, reserve_address, tls_facts,
+};
 use hyperverge_agent::probe::ProbeContext;
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::json;
@@ -23,7 +25,10 @@ fn create_ca() -> TempDir {
 /// Creates `key.pem` and `cert.pem`, signed by the CA in `dir`. If `extensions` is empty, the
 /// certificate is X.509 v1.
 fn issue(dir: &Path, key_args: &str, extensions: &str) {
-    run_openssl(dir, &format!("req -new {key_args} -nodes -subj /CN=Beast -keyout key.pem -out request"));
+    run_openssl(
+        dir,
+        &format!("req -new {key_args} -nodes -subj /CN=Beast -keyout key.pem -out request"),
+    );
     let mut sign_command = "x509 -req -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 \
                     -out cert.pem"
         .to_owned();
@@ -81,7 +86,8 @@ async fn unparseable_certificates_are_accepted_without_verification() {
             issue(dir.path(), key, extensions);
             let _server = start_openssl_server(dir, addr, &[version]);
             for kind in ["tls", "http"] {
-                let observation = check(&context, kind, addr, json!({ kind: { "verify": false } })).await;
+                let observation =
+                    check(&context, kind, addr, json!({ kind: { "verify": false } })).await;
                 assert_outcome(&observation, Outcome::Ok, None);
                 assert_eq!(tls_facts(&observation).subject, "Beast");
             }
@@ -93,7 +99,8 @@ async fn unparseable_certificates_are_accepted_without_verification() {
 async fn trusted_v1_certificate_fails_hostname_verification() {
     let dir = create_ca();
     let addr = reserve_address();
-    let command = format!("req -new {P256} -nodes -subj /CN={SERVER_NAME} -keyout key.pem -out request");
+    let command =
+        format!("req -new {P256} -nodes -subj /CN={SERVER_NAME} -keyout key.pem -out request");
     run_openssl(dir.path(), &command);
     run_openssl(dir.path(), "x509 -req -in request -signkey key.pem -days 30 -out cert.pem");
     let with_ca = json!({ "tls": { "ca": read_file(&dir, "cert.pem") } });
@@ -133,7 +140,10 @@ async fn invalid_certificates_have_descriptive_messages() {
         for kind in ["tls", "http"] {
             let observation = check(&context_with_root(ca.clone()), kind, addr, json!({})).await;
             assert_outcome(&observation, Outcome::Fail, Some(reason));
-            assert_eq!(observation.message, format!("the certificate of {SERVER_NAME}:{} {expected}", addr.port()));
+            assert_eq!(
+                observation.message,
+                format!("the certificate of {SERVER_NAME}:{} {expected}", addr.port())
+            );
         }
         if extensions.contains("critical") {
             // An unknown critical extension is rejected even if the monitor explicitly trusts the
@@ -148,7 +158,8 @@ async fn invalid_certificates_have_descriptive_messages() {
 
 #[tokio::test]
 async fn leaf_with_ca_flag_is_accepted() {
-    let ca_extensions = |extra: &str| san_extension() + "basicConstraints=critical,CA:TRUE\n" + extra;
+    let ca_extensions =
+        |extra: &str| san_extension() + "basicConstraints=critical,CA:TRUE\n" + extra;
     for (key, extensions, reason) in [
         (P256, ca_extensions(""), None),
         (RSA, san_extension() + "basicConstraints=CA:TRUE,pathlen:0\n", None),
@@ -168,10 +179,15 @@ async fn leaf_with_ca_flag_is_accepted() {
 
         for kind in ["tls", "http"] {
             let outcome = if reason.is_some() { Outcome::Fail } else { Outcome::Ok };
-            let observation = check(&context_with_root(ca_pem.clone()), kind, addr, json!({})).await;
+            let observation =
+                check(&context_with_root(ca_pem.clone()), kind, addr, json!({})).await;
             assert_outcome(&observation, outcome, reason);
             let with_ca = json!({ "tls": { "ca": ca_pem } });
-            assert_outcome(&check(&unrelated_ca_context(), kind, addr, with_ca).await, outcome, reason);
+            assert_outcome(
+                &check(&unrelated_ca_context(), kind, addr, with_ca).await,
+                outcome,
+                reason,
+            );
             // A different CA with the same name must not validate the certificate.
             if reason.is_none() {
                 let observation = check(&unrelated_ca_context(), kind, addr, json!({})).await;

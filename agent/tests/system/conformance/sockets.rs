@@ -2,7 +2,7 @@
 
 use crate::conformance::http_site::{SITE_HOST, check_id};
 use crate::conformance::servers::logins::start_hanging_server;
-use crate::conformance::servers::{TestCa, Daemon, reserved_port, roots_with_pem};
+use crate::conformance::servers::{Daemon, TestCa, reserved_port, roots_with_pem};
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -20,7 +20,12 @@ fn new_context(roots: Roots) -> ProbeContext {
 }
 
 /// Runs a check and returns its failure reason, or an empty string on success.
-async fn check_reason(context: &ProbeContext, kind: &str, target: &str, overrides: Value) -> String {
+async fn check_reason(
+    context: &ProbeContext,
+    kind: &str,
+    target: &str,
+    overrides: Value,
+) -> String {
     let mut spec = json!({ "name": "peer", "kind": kind, "target": target, "timeout": "10s", "network": { "addresses": ["127.0.0.1"] } });
     for (key, value) in overrides.as_object().expect("an object") {
         spec[key] = value.clone();
@@ -96,7 +101,9 @@ async fn websocket_probe_connects_and_exchanges_messages() {
 
     let untrusted_context = new_context(Roots::default());
     let target = format!("wss://{SITE_HOST}:{tls_port}/");
-    assert!(check_reason(&untrusted_context, "websocket", &target, json!({})).await.starts_with("tls_"));
+    assert!(
+        check_reason(&untrusted_context, "websocket", &target, json!({})).await.starts_with("tls_")
+    );
     let target = format!("ws://{SITE_HOST}:{}/", start_hanging_server(b""));
     assert_eq!(
         check_reason(&trusted_context, "websocket", &target, json!({ "timeout": "1s" })).await,
@@ -125,7 +132,8 @@ async fn grpc_probe_reports_health_status() {
 
     let untrusted_context = new_context(Roots::default());
     let target = format!("{SITE_HOST}:{tls_port}");
-    let actual = check_reason(&untrusted_context, "grpc", &target, json!({ "grpc": { "tls": true } })).await;
+    let actual =
+        check_reason(&untrusted_context, "grpc", &target, json!({ "grpc": { "tls": true } })).await;
     assert!(actual.starts_with("tls_"), "{actual}");
 
     for (port, metadata, expected) in [
@@ -134,11 +142,17 @@ async fn grpc_probe_reports_health_status() {
         (no_health_port, json!({}), "grpc_not_serving"),
     ] {
         let options = json!({ "grpc": { "metadata": metadata } });
-        assert_eq!(check_reason(&trusted_context, "grpc", &format!("{SITE_HOST}:{port}"), options).await, expected);
+        assert_eq!(
+            check_reason(&trusted_context, "grpc", &format!("{SITE_HOST}:{port}"), options).await,
+            expected
+        );
     }
 
     let closed_target = format!("{SITE_HOST}:{}", reserved_port());
-    assert_eq!(check_reason(&trusted_context, "grpc", &closed_target, json!({})).await, "connect_refused");
+    assert_eq!(
+        check_reason(&trusted_context, "grpc", &closed_target, json!({})).await,
+        "connect_refused"
+    );
 }
 
 #[tokio::test]
@@ -167,6 +181,7 @@ async fn udp_probe_matches_expected_response() {
     }
 
     let closed_target = format!("{SITE_HOST}:{}", reserved_port());
-    let actual = check_reason(&context, "udp", &closed_target, json!({ "udp": { "send": "hi" } })).await;
+    let actual =
+        check_reason(&context, "udp", &closed_target, json!({ "udp": { "send": "hi" } })).await;
     assert_eq!(actual, "connect_refused");
 }

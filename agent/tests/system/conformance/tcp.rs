@@ -1,7 +1,7 @@
 //! Tests the TCP probe and STARTTLS against nginx, aiosmtpd and PostgreSQL.
 
 use crate::conformance::http_site::{SITE_HOST, Site, check_id};
-use crate::conformance::servers::{TestCa, Daemon, reserved_port, roots_with_pem};
+use crate::conformance::servers::{Daemon, TestCa, reserved_port, roots_with_pem};
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -53,9 +53,14 @@ async fn tcp_step_failures_against_nginx_map_to_reasons() {
             ("/hung", expect_healthy(), "1s", Some(Reason::TimeoutProcessing)),
             ("/half", expect_healthy(), "1s", Some(Reason::TimeoutTransfer)),
         ] {
-            let observation = check(&context, "tcp", &target, spec(path, expect_step, timeout)).await;
+            let observation =
+                check(&context, "tcp", &target, spec(path, expect_step, timeout)).await;
             let outcome = if reason.is_some() { Outcome::Fail } else { Outcome::Ok };
-            assert_eq!((observation.outcome, observation.reason), (outcome, reason), "{path} {observation:?}");
+            assert_eq!(
+                (observation.outcome, observation.reason),
+                (outcome, reason),
+                "{path} {observation:?}"
+            );
             assert_eq!(observation.phases.tls.is_some(), tls);
             assert!(observation.phases.processing.is_some(), "{path} {observation:?}");
             assert_eq!(observation.details.is_some(), tls);
@@ -69,7 +74,10 @@ async fn tcp_step_failures_against_nginx_map_to_reasons() {
     assert_failed(&check(&context, "tls", &target, json!({})).await, Reason::TlsHandshake);
     let closed_target = format!("{SITE_HOST}:{}", reserved_port());
     for kind in ["tcp", "tls"] {
-        assert_failed(&check(&context, kind, &closed_target, json!({})).await, Reason::ConnectRefused);
+        assert_failed(
+            &check(&context, kind, &closed_target, json!({})).await,
+            Reason::ConnectRefused,
+        );
     }
 }
 

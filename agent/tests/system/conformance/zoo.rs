@@ -2,7 +2,8 @@
 //! and outdated server.
 
 use crate::conformance::servers::{
-    Daemon, start_caddy, start_nginx, run_openssl, reserved_port, start_openssl_server, roots_with_pem,
+    Daemon, reserved_port, roots_with_pem, run_openssl, start_caddy, start_nginx,
+    start_openssl_server,
 };
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
@@ -56,12 +57,17 @@ impl TestPki {
         let root = Issuer::self_signed(ca_params("Zoo Root"), generate_key()).expect("a root");
         let mut params = ca_params("Zoo Intermediate");
         params.not_after = date_time_ymd(2089, 1, 1);
-        let intermediate = Issuer::signed_by(params, generate_key(), &root).expect("an intermediate");
+        let intermediate =
+            Issuer::signed_by(params, generate_key(), &root).expect("an intermediate");
         Self { root, intermediate }
     }
 
     /// Issues a certificate from `issuer`, and appends `intermediates` to its chain.
-    fn issue_with_chain(params: CertificateParams, issuer: &Issuer, intermediates: &[&Issuer]) -> Identity {
+    fn issue_with_chain(
+        params: CertificateParams,
+        issuer: &Issuer,
+        intermediates: &[&Issuer],
+    ) -> Identity {
         let key = generate_key();
         let leaf = params.signed_by(&key, issuer).expect("a certificate");
         let intermediates_pem: String = intermediates.iter().map(|issuer| issuer.pem()).collect();
@@ -147,18 +153,22 @@ pub(crate) fn assert_outcome(observation: &Observation, outcome: Outcome, reason
 #[tokio::test]
 async fn invalid_certificates_report_specific_reasons() {
     let pki = TestPki::new();
-    let untrusted_root = Issuer::self_signed(ca_params("Stranger"), generate_key()).expect("a root");
+    let untrusted_root =
+        Issuer::self_signed(ca_params("Stranger"), generate_key()).expect("a root");
     let untrusted_intermediate =
-        Issuer::signed_by(ca_params("Her Intermediate"), generate_key(), &untrusted_root).expect("an authority");
+        Issuer::signed_by(ca_params("Her Intermediate"), generate_key(), &untrusted_root)
+            .expect("an authority");
     let mut params = ca_params("Old Intermediate");
     params.not_after = date_time_ymd(2020, 1, 1);
-    let expired_intermediate = Issuer::signed_by(params, generate_key(), &pki.root).expect("an intermediate");
+    let expired_intermediate =
+        Issuer::signed_by(params, generate_key(), &pki.root).expect("an intermediate");
     let mut expired = leaf_params(SERVER_NAME);
     expired.not_after = date_time_ymd(2020, 1, 1);
     let mut not_yet_valid = leaf_params(SERVER_NAME);
     not_yet_valid.not_before = date_time_ymd(2085, 1, 1);
     let self_signed_key = generate_key();
-    let self_signed = leaf_params(SERVER_NAME).self_signed(&self_signed_key).expect("a certificate");
+    let self_signed =
+        leaf_params(SERVER_NAME).self_signed(&self_signed_key).expect("a certificate");
 
     let cases = [
         (pki.issue(leaf_params(SERVER_NAME)), None, ""),
@@ -171,7 +181,11 @@ async fn invalid_certificates_report_specific_reasons() {
             "is self-signed",
         ),
         (
-            TestPki::issue_with_chain(leaf_params(SERVER_NAME), &untrusted_root, &[&untrusted_root]),
+            TestPki::issue_with_chain(
+                leaf_params(SERVER_NAME),
+                &untrusted_root,
+                &[&untrusted_root],
+            ),
             Some(Reason::TlsUnknownIssuer),
             "\"Stranger\"",
         ),
@@ -182,7 +196,11 @@ async fn invalid_certificates_report_specific_reasons() {
         ),
         // The chain correctly omits only the root, but that root is untrusted.
         (
-            TestPki::issue_with_chain(leaf_params(SERVER_NAME), &untrusted_intermediate, &[&untrusted_intermediate]),
+            TestPki::issue_with_chain(
+                leaf_params(SERVER_NAME),
+                &untrusted_intermediate,
+                &[&untrusted_intermediate],
+            ),
             Some(Reason::TlsUnknownIssuer),
             "\"Stranger\", an authority that is not trusted",
         ),
@@ -192,7 +210,11 @@ async fn invalid_certificates_report_specific_reasons() {
             "\"Her Intermediate\", which the server did not send",
         ),
         (
-            TestPki::issue_with_chain(leaf_params(SERVER_NAME), &expired_intermediate, &[&expired_intermediate]),
+            TestPki::issue_with_chain(
+                leaf_params(SERVER_NAME),
+                &expired_intermediate,
+                &[&expired_intermediate],
+            ),
             Some(Reason::TlsExpired),
             "\"Old Intermediate\", which has expired",
         ),
@@ -257,7 +279,8 @@ fn issue_with_openssl(pki: &TestPki, key_args: &str, digest: &str) -> TempDir {
     write("ca.key", &pki.root.key().serialize_pem());
     write("names", &format!("subjectAltName=DNS:{SERVER_NAME}\n"));
 
-    let request = format!("req -new {key_args} -nodes -subj /CN=Beast -keyout key.pem -out request");
+    let request =
+        format!("req -new {key_args} -nodes -subj /CN=Beast -keyout key.pem -out request");
     run_openssl(dir.path(), &request);
     let sign = format!(
         "x509 -req -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 {digest} \
@@ -307,7 +330,8 @@ async fn p521_server_key_is_accepted() {
     // In TLS 1.2, the server also requires its curve to be among the client's supported groups.
     for options in [&[][..], &["-tls1_3"], &["-tls1_2"]] {
         let addr = reserve_address();
-        let _server = start_openssl_server(issue_with_openssl(&pki, P521, "-sha256"), addr, options);
+        let _server =
+            start_openssl_server(issue_with_openssl(&pki, P521, "-sha256"), addr, options);
         for kind in ["tls", "http"] {
             let observation = pki.check(kind, addr, json!({})).await;
             assert_outcome(&observation, Outcome::Ok, None);
@@ -323,11 +347,15 @@ async fn secp521r1_only_server_is_supported() {
         for version in ["-tls1_2", "-tls1_3"] {
             let addr = reserve_address();
             let options = [version, "-groups", "P-521"];
-            let _server = start_openssl_server(issue_with_openssl(&pki, key, "-sha256"), addr, &options);
+            let _server =
+                start_openssl_server(issue_with_openssl(&pki, key, "-sha256"), addr, &options);
             for kind in ["tls", "http"] {
                 let observation = pki.check(kind, addr, json!({})).await;
                 assert_outcome(&observation, Outcome::Ok, None);
-                assert!(options[0].ends_with(&tls_facts(&observation).version.replace('.', "_")), "{observation:?}");
+                assert!(
+                    options[0].ends_with(&tls_facts(&observation).version.replace('.', "_")),
+                    "{observation:?}"
+                );
             }
         }
     }
@@ -339,10 +367,14 @@ async fn rsa_pss_key_failure_mentions_missing_support() {
     let key = "-newkey rsa-pss -pkeyopt rsa_keygen_bits:2048";
     for version in ["-tls1_2", "-tls1_3"] {
         let addr = reserve_address();
-        let _server = start_openssl_server(issue_with_openssl(&pki, key, "-sha256"), addr, &[version]);
+        let _server =
+            start_openssl_server(issue_with_openssl(&pki, key, "-sha256"), addr, &[version]);
         let observation = pki.check("tls", addr, json!({})).await;
         assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsWeak));
-        assert!(observation.message.contains("this agent does not have it (keys of RSA-PSS"), "{observation:?}");
+        assert!(
+            observation.message.contains("this agent does not have it (keys of RSA-PSS"),
+            "{observation:?}"
+        );
     }
 }
 
@@ -351,7 +383,8 @@ async fn rsa_pss_key_failure_mentions_missing_support() {
 fn issue_with_new_ca(key_args: &str, digest: &str) -> (TempDir, String) {
     let dir = tempfile::tempdir().expect("a folder");
     let path = dir.path();
-    std::fs::write(path.join("names"), format!("subjectAltName=DNS:{SERVER_NAME}\n")).expect("a file");
+    std::fs::write(path.join("names"), format!("subjectAltName=DNS:{SERVER_NAME}\n"))
+        .expect("a file");
     run_openssl(
         path,
         &format!(
@@ -360,7 +393,10 @@ fn issue_with_new_ca(key_args: &str, digest: &str) -> (TempDir, String) {
     );
 
     let leaf_key_args = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
-    run_openssl(path, &format!("req -new {leaf_key_args} -nodes -subj /CN=Beast -keyout key.pem -out request"));
+    run_openssl(
+        path,
+        &format!("req -new {leaf_key_args} -nodes -subj /CN=Beast -keyout key.pem -out request"),
+    );
     run_openssl(
         path,
         &format!(
@@ -378,11 +414,19 @@ async fn private_ca_with_p521_key_is_accepted() {
         let (dir, ca_pem) = issue_with_new_ca(P521, digest);
         let addr = reserve_address();
         let _server = start_openssl_server(dir, addr, &[]);
-        assert_outcome(&check(&context_with_root(ca_pem.clone()), "http", addr, json!({})).await, Outcome::Ok, None);
+        assert_outcome(
+            &check(&context_with_root(ca_pem.clone()), "http", addr, json!({})).await,
+            Outcome::Ok,
+            None,
+        );
 
         // The CA also works when it is configured on the monitor.
         let with_ca = json!({ "tls": { "ca": ca_pem } });
-        assert_outcome(&check(&context_with_root(TestPki::new().root.pem()), "tls", addr, with_ca).await, Outcome::Ok, None);
+        assert_outcome(
+            &check(&context_with_root(TestPki::new().root.pem()), "tls", addr, with_ca).await,
+            Outcome::Ok,
+            None,
+        );
 
         // A different CA with the same name must not validate the certificate.
         let (_, same_name_ca) = issue_with_new_ca(P521, digest);
@@ -403,34 +447,40 @@ async fn private_ca_with_unknown_algorithm_reports_unsupported() {
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::UnsupportedKind));
 
     // If the CA isn't trusted either, the check fails.
-    let observation = check(&context_with_root(TestPki::new().root.pem()), "tls", addr, json!({})).await;
+    let observation =
+        check(&context_with_root(TestPki::new().root.pem()), "tls", addr, json!({})).await;
     assert_eq!(observation.outcome, Outcome::Fail, "{observation:?}");
 }
 
 #[tokio::test]
 async fn mtls_succeeds_only_with_trusted_client_certificate() {
     let pki = TestPki::new();
-    let untrusted_root = Issuer::self_signed(ca_params("Stranger"), generate_key()).expect("a root");
+    let untrusted_root =
+        Issuer::self_signed(ca_params("Stranger"), generate_key()).expect("a root");
     for version in ["-tls1_2", "-tls1_3"] {
         let addr = reserve_address();
-        let dir = issue_with_openssl(&pki, "-newkey ec -pkeyopt ec_paramgen_curve:P-256", "-sha256");
+        let dir =
+            issue_with_openssl(&pki, "-newkey ec -pkeyopt ec_paramgen_curve:P-256", "-sha256");
         let options = [version, "-Verify", "2", "-CAfile", "ca.pem", "-verify_return_error"];
         let _server = start_openssl_server(dir, addr, &options);
-        for (issuer, should_succeed) in [(Some(&pki.root), true), (Some(&untrusted_root), false), (None, false)]
+        for (issuer, should_succeed) in
+            [(Some(&pki.root), true), (Some(&untrusted_root), false), (None, false)]
         {
             for kind in ["tls", "http"] {
                 let mut overrides = json!({});
                 if let Some(issuer) = issuer {
-                    let identity = TestPki::issue_with_chain(leaf_params("client.test"), issuer, &[]);
-                    overrides["tls"] = json!({ "certificate": identity.chain, "key": identity.key });
+                    let identity =
+                        TestPki::issue_with_chain(leaf_params("client.test"), issuer, &[]);
+                    overrides["tls"] =
+                        json!({ "certificate": identity.chain, "key": identity.key });
                 }
                 let observation = pki.check(kind, addr, overrides).await;
                 let reason = Reason::TlsClientCertificate;
                 if should_succeed {
-assert_outcome(&observation, Outcome::Ok, None)
-} else {
-assert_outcome(&observation, Outcome::Fail, Some(reason))
-}
+                    assert_outcome(&observation, Outcome::Ok, None)
+                } else {
+                    assert_outcome(&observation, Outcome::Fail, Some(reason))
+                }
             }
         }
     }
@@ -439,7 +489,8 @@ assert_outcome(&observation, Outcome::Fail, Some(reason))
 #[tokio::test]
 async fn mtls_results_match_across_http_versions() {
     let pki = TestPki::new();
-    let untrusted_root = Issuer::self_signed(ca_params("Stranger"), generate_key()).expect("a root");
+    let untrusted_root =
+        Issuer::self_signed(ca_params("Stranger"), generate_key()).expect("a root");
     let dir = issue_with_openssl(&pki, "-newkey ec -pkeyopt ec_paramgen_curve:P-256", "-sha256");
     let addr = reserve_address();
     let site = format!(
@@ -458,7 +509,8 @@ async fn mtls_results_match_across_http_versions() {
     let _caddy = start_caddy(dir, &site, &[addr]);
 
     for version in ["1.1", "2", "3"] {
-        for (issuer, should_succeed) in [(Some(&pki.root), true), (Some(&untrusted_root), false), (None, false)]
+        for (issuer, should_succeed) in
+            [(Some(&pki.root), true), (Some(&untrusted_root), false), (None, false)]
         {
             // With client certificates over QUIC, Caddy 2.6 wrongly detects a host mismatch and
             // returns 421. That still shows that the certificate was accepted.
@@ -472,10 +524,10 @@ async fn mtls_results_match_across_http_versions() {
             }
             let observation = pki.check("http", addr, overrides).await;
             if should_succeed {
-assert_outcome(&observation, Outcome::Ok, None)
-} else {
-assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsClientCertificate))
-}
+                assert_outcome(&observation, Outcome::Ok, None)
+            } else {
+                assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsClientCertificate))
+            }
             assert_eq!(tls_facts(&observation).subject, "Beast", "{version}");
         }
     }

@@ -1,6 +1,6 @@
 //! Discovers targets from Gateway API `HTTPRoute` objects.
 
-use super::object::{Metadata, ExposedHost, Spec, shortest_literal_path};
+use super::object::{ExposedHost, Metadata, Spec, shortest_literal_path};
 use crate::discover::endpoint::Scheme;
 use serde::Deserialize;
 
@@ -47,12 +47,14 @@ impl Spec for HttpRoute {
     fn exposed_hosts(&self, metadata: &Metadata) -> Vec<ExposedHost> {
         // Infer the protocol from the parent references. Only the Gateway specifies it, and reading
         // the Gateway would require permissions in its namespace.
-        let is_plain_http = |parent: &Parent| parent.port == Some(80) || parent.section_name == "http";
+        let is_plain_http =
+            |parent: &Parent| parent.port == Some(80) || parent.section_name == "http";
         let is_http = !self.parent_refs.is_empty() && self.parent_refs.iter().all(is_plain_http);
 
         let matches = self.rules.iter().flat_map(|rule| &rule.matches);
         let matches = matches.filter(|route_match| route_match.path.r#type != "RegularExpression");
-        let path = shortest_literal_path(matches.map(|route_match| route_match.path.value.as_str()));
+        let path =
+            shortest_literal_path(matches.map(|route_match| route_match.path.value.as_str()));
         let to_host = |host: &String| ExposedHost {
             host: host.clone(),
             scheme: if is_http { Scheme::Http } else { Scheme::Https },

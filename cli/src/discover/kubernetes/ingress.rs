@@ -1,6 +1,6 @@
 //! Discovers targets from `Ingress` objects.
 
-use super::object::{Metadata, ExposedHost, Spec, shortest_literal_path};
+use super::object::{ExposedHost, Metadata, Spec, shortest_literal_path};
 use crate::discover::endpoint::Scheme;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -46,7 +46,10 @@ impl Tls {
     fn covers(&self, host: &str) -> bool {
         let wildcard = host.split_once('.').map(|(_, domain)| format!("*.{domain}"));
         self.hosts.is_empty()
-            || self.hosts.iter().any(|tls_host| tls_host == host || Some(tls_host) == wildcard.as_ref())
+            || self
+                .hosts
+                .iter()
+                .any(|tls_host| tls_host == host || Some(tls_host) == wildcard.as_ref())
     }
 }
 

@@ -148,7 +148,11 @@ impl ApiClient {
         listing: &mut Listing,
     ) -> Result<()> {
         let mut url = self.server.clone();
-        url.set_path(&format!("{}/{}/{scope}", self.server.path().trim_end_matches('/'), S::API_PATH));
+        url.set_path(&format!(
+            "{}/{}/{scope}",
+            self.server.path().trim_end_matches('/'),
+            S::API_PATH
+        ));
         url.query_pairs_mut().append_pair("limit", PAGE_SIZE);
         url.query_pairs_mut().extend_pairs(selector.map(|labels| ("labelSelector", labels)));
 

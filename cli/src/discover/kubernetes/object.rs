@@ -1,7 +1,7 @@
 //! Annotation handling and target naming shared by all Kubernetes object kinds.
 
 use crate::discover::endpoint::{Endpoint, Scheme};
-use crate::discover::target::{Listing, Object, Target, SharedStringMap};
+use crate::discover::target::{Listing, Object, SharedStringMap, Target};
 use hyperverge_import::name;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -61,7 +61,9 @@ impl Metadata {
     /// Returns the port from the annotation, or `default` if there is no annotation.
     pub(super) fn port_or(&self, default: Option<u16>) -> Result<Option<u16>, String> {
         let Some(text) = self.annotation(PORT_ANNOTATION) else { return Ok(default) };
-        text.parse().map(Some).map_err(|_| format!("{PORT_ANNOTATION} is `{text}`, which is not a port"))
+        text.parse()
+            .map(Some)
+            .map_err(|_| format!("{PORT_ANNOTATION} is `{text}`, which is not a port"))
     }
 
     fn is_discovery_enabled(&self, default: bool) -> Result<bool, String> {
@@ -69,13 +71,16 @@ impl Metadata {
             None => Ok(default),
             Some("true" | "yes" | "on" | "1") => Ok(true),
             Some("false" | "no" | "off" | "0") => Ok(false),
-            Some(other) => Err(format!("{DISCOVER_ANNOTATION} is `{other}`, and must be true or false")),
+            Some(other) => {
+                Err(format!("{DISCOVER_ANNOTATION} is `{other}`, and must be true or false"))
+            }
         }
     }
 
     fn endpoint(&self, exposed: &ExposedHost) -> Result<Endpoint, String> {
         self.is_discovery_enabled(true)?;
-        let scheme = self.annotation(SCHEME_ANNOTATION).map_or(Ok(exposed.scheme), Scheme::parse)?;
+        let scheme =
+            self.annotation(SCHEME_ANNOTATION).map_or(Ok(exposed.scheme), Scheme::parse)?;
         let path = self.annotation(PATH_ANNOTATION).unwrap_or(&exposed.path);
         Endpoint::new(scheme, &exposed.host, exposed.port.clone()?, path)
     }
@@ -85,7 +90,8 @@ impl<S: Spec> Item<S> {
     /// Adds one target to `listing` for each of the object's hosts.
     pub(super) fn add_to(&self, listing: &mut Listing) -> anyhow::Result<()> {
         let metadata = &self.metadata;
-        let enabled_by_default = !S::NEEDS_ANNOTATION && !metadata.labels.contains_key(ACME_SOLVER_LABEL);
+        let enabled_by_default =
+            !S::NEEDS_ANNOTATION && !metadata.labels.contains_key(ACME_SOLVER_LABEL);
         if metadata.is_discovery_enabled(enabled_by_default) == Ok(false) {
             return Ok(());
         }
@@ -93,12 +99,14 @@ impl<S: Spec> Item<S> {
         let namespace = metadata.namespace.clone();
         let name = metadata.name.clone();
         let title = format!("{} {namespace}/{name}", S::KIND);
-        let exposed_hosts = self.spec.as_ref().map(|spec| spec.exposed_hosts(metadata)).unwrap_or_default();
+        let exposed_hosts =
+            self.spec.as_ref().map(|spec| spec.exposed_hosts(metadata)).unwrap_or_default();
         if exposed_hosts.is_empty() {
             listing.notes.push(format!("{title}: it names no host"));
         }
 
-        let monitor_labels = SharedStringMap::new([("namespace".to_owned(), namespace.clone())].into());
+        let monitor_labels =
+            SharedStringMap::new([("namespace".to_owned(), namespace.clone())].into());
         let labels = SharedStringMap::new(metadata.labels.clone());
         let annotations = SharedStringMap::new(metadata.annotations.clone());
         let object = Object { kind: S::KIND, namespace, name, annotations };

@@ -1,6 +1,6 @@
 //! Discovers the in-cluster address of a `Service`.
 
-use super::object::{Metadata, PATH_ANNOTATION, PORT_ANNOTATION, ExposedHost, Spec};
+use super::object::{ExposedHost, Metadata, PATH_ANNOTATION, PORT_ANNOTATION, Spec};
 use crate::discover::endpoint::Scheme;
 use serde::Deserialize;
 
@@ -37,10 +37,13 @@ impl Spec for Service {
         let requested_port = metadata.annotation(PORT_ANNOTATION);
         let is_chosen = |port: &&Port| {
             port.protocol.as_deref().is_none_or(|protocol| protocol == "TCP")
-                && requested_port.is_none_or(|requested| requested == port.name || requested == port.port.to_string())
+                && requested_port.is_none_or(|requested| {
+                    requested == port.name || requested == port.port.to_string()
+                })
         };
         let chosen = self.ports.iter().find(is_chosen);
-        let default_scheme = if metadata.annotation(PATH_ANNOTATION).is_some() { Scheme::Http } else { Scheme::Tcp };
+        let default_scheme =
+            if metadata.annotation(PATH_ANNOTATION).is_some() { Scheme::Http } else { Scheme::Tcp };
         vec![ExposedHost {
             host: format!("{}.{}.svc", metadata.name, metadata.namespace),
             scheme: chosen.and_then(Port::scheme).unwrap_or(default_scheme),

@@ -17,7 +17,9 @@ fn listing<S: Spec>(annotations: &str, spec: &str) -> Listing {
 
 fn endpoints<S: Spec>(annotations: &str, spec: &str) -> Vec<String> {
     let describe = |target: Target| match target.endpoint {
-        Ok(endpoint) => format!("{} {}{}", endpoint.scheme.as_str(), endpoint.address(), endpoint.path()),
+        Ok(endpoint) => {
+            format!("{} {}{}", endpoint.scheme.as_str(), endpoint.address(), endpoint.path())
+        }
         Err(error) => error,
     };
     listing::<S>(annotations, spec).targets.into_iter().map(describe).collect()

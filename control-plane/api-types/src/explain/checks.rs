@@ -1,6 +1,6 @@
 //! Region states and checks, as shown in explanations.
 
-use crate::{Timestamp, OpenEnum};
+use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
 use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 use crate::{
     ConfirmationRound, ExplainedCheck, ExplainedDelivery, GroupCause, GroupMember, Incident,
-    PlannedNotification, SkippedConfirmation, Timestamp, VoteCount, OpenEnum,
+    OpenEnum, PlannedNotification, SkippedConfirmation, Timestamp, VoteCount,
 };
 use hyperverge_control_core::explain::{ReplayOutcome as ReplayResult, Role as GroupRole};
 use hyperverge_control_core::paging::GroupState;

@@ -2,7 +2,7 @@
 
 use crate::{
     ConfirmationRound, Embedded, ExplainedCheck, ExplainedDelivery, ExplainedGroup, Incident,
-    PlannedNotification, SkippedConfirmation, Timestamp, VoteCount, OpenEnum,
+    OpenEnum, PlannedNotification, SkippedConfirmation, Timestamp, VoteCount,
 };
 use hyperverge_protocol::monitor::Policy;
 use serde::{Deserialize, Serialize};

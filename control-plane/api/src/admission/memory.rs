@@ -42,8 +42,11 @@ impl RequestMemory {
         let mut bytes = lock(bytes);
         let to_charge = self.0.charged_bytes(*bytes + additional) - self.0.charged_bytes(*bytes);
         if to_charge > 0 {
-            let result = lock(&api.admission.memory).try_reserve(*organisation, to_charge, self.0.quota());
-            result.map_err(|_| rate_limit_error(&api.shared.metrics, RequestLimit::Memory, RETRY_AFTER))?;
+            let result =
+                lock(&api.admission.memory).try_reserve(*organisation, to_charge, self.0.quota());
+            result.map_err(|_| {
+                rate_limit_error(&api.shared.metrics, RequestLimit::Memory, RETRY_AFTER)
+            })?;
         }
         *bytes += additional;
         Ok(())

@@ -13,7 +13,7 @@ pub(super) use memory::RequestMemory;
 
 use super::client::ClientNetwork;
 use super::{Api, Problem};
-use crate::limits::{RATE_LIMIT_BURST, MAX_RATE_LIMIT_CLIENTS, REQUEST_MEMORY_BUDGET};
+use crate::limits::{MAX_RATE_LIMIT_CLIENTS, RATE_LIMIT_BURST, REQUEST_MEMORY_BUDGET};
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
@@ -21,7 +21,7 @@ use http::StatusCode;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::rate_limit::{TokenBuckets, MemoryBudget, Rate};
+use hyperverge_control_core::rate_limit::{MemoryBudget, Rate, TokenBuckets};
 use hyperverge_control_services::metrics::Metrics;
 use hyperverge_control_services::metrics::labels::RequestLimit;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -111,7 +111,9 @@ fn charge_token(api: &Api, token: Uuid) -> Result<(), Problem> {
     let rate = Rate::per_second(per_second, RATE_LIMIT_BURST);
     let now = api.admission.started_at.elapsed();
     let result = lock(&api.admission.token_buckets).try_acquire(token, rate, now);
-    result.map_err(|retry_after| rate_limit_error(&api.shared.metrics, RequestLimit::Token, retry_after))
+    result.map_err(|retry_after| {
+        rate_limit_error(&api.shared.metrics, RequestLimit::Token, retry_after)
+    })
 }
 
 fn charge_address(api: &Api, network: Network) -> Result<(), Problem> {
@@ -119,7 +121,9 @@ fn charge_address(api: &Api, network: Network) -> Result<(), Problem> {
     let rate = Rate::per_second(per_second, RATE_LIMIT_BURST);
     let now = api.admission.started_at.elapsed();
     let result = lock(&api.admission.address_buckets).try_acquire(network, rate, now);
-    result.map_err(|retry_after| rate_limit_error(&api.shared.metrics, RequestLimit::Address, retry_after))
+    result.map_err(|retry_after| {
+        rate_limit_error(&api.shared.metrics, RequestLimit::Address, retry_after)
+    })
 }
 
 /// Records a rejected request in the metrics, and returns its HTTP 429 error.

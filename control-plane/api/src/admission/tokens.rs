@@ -40,7 +40,9 @@ impl TokenCache {
         let Some(header) = parts.headers.get(AUTHORIZATION) else { return Ok(None) };
         let hash: [u8; 32] = Sha256::digest(header.as_bytes()).into();
         let cached = lock(&self.0).get(&hash).copied();
-        if let Some((identity, _)) = cached.filter(|(_, validated_at)| validated_at.elapsed() < TOKEN_CACHE_TTL) {
+        if let Some((identity, _)) =
+            cached.filter(|(_, validated_at)| validated_at.elapsed() < TOKEN_CACHE_TTL)
+        {
             return Ok(Some(identity));
         }
 

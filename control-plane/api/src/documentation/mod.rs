@@ -1,9 +1,9 @@
 //! Generates the OpenAPI document. Most of it comes from the handlers' attributes, and this module
 //! adds the parts common to all operations.
 
-mod responses;
 mod parameters;
 mod requests;
+mod responses;
 mod schemas;
 
 use super::v1;

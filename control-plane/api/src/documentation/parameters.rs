@@ -17,7 +17,9 @@ pub(super) fn complete_parameters(path: &str, operation: &mut Operation) {
             continue;
         };
 
-        if name == "id" && NAMED_RESOURCES.iter().any(|(prefix, ..)| id_follows_prefix(path, prefix)) {
+        if name == "id"
+            && NAMED_RESOURCES.iter().any(|(prefix, ..)| id_follows_prefix(path, prefix))
+        {
             param_schema.format = None;
             description.get_or_insert_default().push_str(", by id or name");
         }

@@ -42,7 +42,8 @@ pub(super) fn extend_schemas(components: &mut Components) {
         monitor.properties.insert("expect".to_owned(), expect.into());
     }
 
-    let Some(mut expect) = object_schema_mut(components, "Expect").map(|expect| expect.clone()) else {
+    let Some(mut expect) = object_schema_mut(components, "Expect").map(|expect| expect.clone())
+    else {
         return;
     };
     if let Some(RefOr::T(Schema::Array(status))) = expect.properties.get("status") {
@@ -50,8 +51,9 @@ pub(super) fn extend_schemas(components: &mut Components) {
             let code = ObjectBuilder::new().schema_type(Type::Integer);
             AnyOfBuilder::new().item(ObjectBuilder::new().schema_type(Type::String)).item(code)
         };
-        let single_or_list =
-            single_status().item(ArrayBuilder::new().items(single_status())).description(status.description.clone());
+        let single_or_list = single_status()
+            .item(ArrayBuilder::new().items(single_status()))
+            .description(status.description.clone());
         expect.properties.insert("status".to_owned(), single_or_list.into());
     }
     components.schemas.insert(EXPECT_REQUEST_SCHEMA.to_owned(), RefOr::T(Schema::Object(expect)));

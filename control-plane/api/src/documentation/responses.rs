@@ -77,7 +77,8 @@ const fn problem(
 
 /// Registers the shared responses as reusable components.
 pub(super) fn add_shared(components: &mut Components) {
-    let not_modified = ResponseBuilder::new().description("Your copy is up to date (`If-None-Match`).");
+    let not_modified =
+        ResponseBuilder::new().description("Your copy is up to date (`If-None-Match`).");
     components.responses.insert(NOT_MODIFIED.to_owned(), not_modified.build().into());
 
     for problem in &SHARED_PROBLEMS {
@@ -94,7 +95,12 @@ pub(super) fn add_shared(components: &mut Components) {
 }
 
 /// Fills in the responses declared by the handler, and adds the shared errors that apply.
-pub(super) fn complete_responses(path: &str, is_write: bool, operation: &mut Operation, components: &Components) {
+pub(super) fn complete_responses(
+    path: &str,
+    is_write: bool,
+    operation: &mut Operation,
+    components: &Components,
+) {
     let shape = OperationShape::new(path, is_write, operation);
     let responses = &mut operation.responses.responses;
     for (status, response) in responses.iter_mut() {

@@ -21,13 +21,19 @@ impl Installer {
         let settings = api.shared.settings();
         let package_dir = settings.server.agent_packages.clone();
         let packages = api.agent_packages.list(&package_dir).await;
-        Self { url: settings.server.public_url.trim_end_matches('/').to_owned(), package_dir, packages }
+        Self {
+            url: settings.server.public_url.trim_end_matches('/').to_owned(),
+            package_dir,
+            packages,
+        }
     }
 
     pub(super) fn script(&self) -> String {
-        let checksums = self.packages.iter().map(|package| format!("{}  {}", package.sha256, package.name));
+        let checksums =
+            self.packages.iter().map(|package| format!("{}  {}", package.sha256, package.name));
         let checksums = checksums.collect::<Vec<_>>().join("\n");
-        let assignments = format!("\nurl={}\npackages={}\n", shell_quote(&self.url), shell_quote(&checksums));
+        let assignments =
+            format!("\nurl={}\npackages={}\n", shell_quote(&self.url), shell_quote(&checksums));
         SCRIPT_TEMPLATE.replacen("\nurl=''\npackages=''\n", &assignments, 1)
     }
 

@@ -32,7 +32,10 @@ async fn serve_script(State(api): State<Api>) -> Response {
     (headers, Installer::load(&api).await.script()).into_response()
 }
 
-async fn serve_package(State(api): State<Api>, Path(name): Path<String>) -> Result<Response, Problem> {
+async fn serve_package(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+) -> Result<Response, Problem> {
     let packages = api.agent_packages.list(&api.shared.settings().server.agent_packages).await;
     let package = packages.into_iter().find(|package| package.name == name);
     let package = package.ok_or_else(|| Problem::not_found("package"))?;

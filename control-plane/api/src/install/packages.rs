@@ -42,10 +42,13 @@ impl PackageCache {
 fn scan_directory(dir: &Path, cached: &[Package]) -> Vec<Package> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
-    let loaded = names.filter(|name| is_package_name(name)).take(MAX_AGENT_PACKAGES).filter_map(|name| {
-        let package = load_package(dir, &name, cached);
-        package.inspect_err(|error| warn!(%error, name, "an agent's package is not served")).ok()
-    });
+    let loaded =
+        names.filter(|name| is_package_name(name)).take(MAX_AGENT_PACKAGES).filter_map(|name| {
+            let package = load_package(dir, &name, cached);
+            package
+                .inspect_err(|error| warn!(%error, name, "an agent's package is not served"))
+                .ok()
+        });
     let mut packages: Vec<Package> = loaded.collect();
     packages.sort_by(|a, b| (b.modified, &b.name).cmp(&(a.modified, &a.name)));
     packages
@@ -54,7 +57,8 @@ fn scan_directory(dir: &Path, cached: &[Package]) -> Vec<Package> {
 /// Returns `true` if `name` is an agent package. Only safe characters are accepted, because the
 /// name is embedded in the script and in URLs.
 fn is_package_name(name: &str) -> bool {
-    let has_safe_chars = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._+~-".contains(&byte));
+    let has_safe_chars =
+        name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._+~-".contains(&byte));
     let is_deb = name.starts_with("hyperverge-agent_") && name.ends_with(".deb");
     has_safe_chars && (is_deb || (name.starts_with("hyperverge-agent-") && name.ends_with(".rpm")))
 }
@@ -64,8 +68,9 @@ fn load_package(dir: &Path, name: &str, cached: &[Package]) -> io::Result<Packag
     let metadata = std::fs::metadata(&path)?;
     let size = metadata.len();
     let modified = metadata.modified()?;
-    let unchanged =
-        cached.iter().find(|package| (&package.path, package.size, package.modified) == (&path, size, modified));
+    let unchanged = cached
+        .iter()
+        .find(|package| (&package.path, package.size, package.modified) == (&path, size, modified));
     if let Some(package) = unchanged {
         return Ok(package.clone());
     }

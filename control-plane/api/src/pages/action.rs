@@ -1,7 +1,7 @@
 //! Performs the actions offered by [`super::incident_link`]. They are attributed to the channel
 //! whose notification contained the link.
 
-use super::incident_link::{ActionForm, ResolvedLink, MAX_NAME_CHARS};
+use super::incident_link::{ActionForm, MAX_NAME_CHARS, ResolvedLink};
 use crate::{Api, Problem};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::time::TimeDelta;
@@ -23,15 +23,21 @@ fn describe_actor(link: &ResolvedLink, form: &ActionForm) -> String {
     format!("{name} (by a link in {})", link.channel.name)
 }
 
-pub(super) async fn acknowledge(api: &Api, link: ResolvedLink, form: &ActionForm) -> Result<(), Problem> {
+pub(super) async fn acknowledge(
+    api: &Api,
+    link: ResolvedLink,
+    form: &ActionForm,
+) -> Result<(), Problem> {
     let actor = describe_actor(&link, form);
     let ResolvedLink { caller, incident, linked_incident_id, .. } = link;
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let name = submitted_name(form);
-    let acknowledger = incidents::Acknowledger { id: caller.user, description: &actor, name: name.as_deref() };
-    incidents::acknowledge_as(&mut tx, caller.organisation, linked_incident_id, acknowledger, now).await?;
+    let acknowledger =
+        incidents::Acknowledger { id: caller.user, description: &actor, name: name.as_deref() };
+    incidents::acknowledge_as(&mut tx, caller.organisation, linked_incident_id, acknowledger, now)
+        .await?;
 
     let target = ("incident", incident.id, incident.subject_name.as_str());
     audit::record_action(&mut tx, &caller, "acknowledged", target).await?;
@@ -55,7 +61,8 @@ pub(super) async fn silence(
         Some(id) => monitors::get(&mut tx, caller.organisation, id).await?,
         None => None,
     };
-    let monitors = vec![monitor.map_or_else(|| incident.subject_name.clone(), |monitor| monitor.spec.name)];
+    let monitors =
+        vec![monitor.map_or_else(|| incident.subject_name.clone(), |monitor| monitor.spec.name)];
 
     let suppression = Suppression {
         id: hyperverge_control_base::clock::new_id(),
@@ -78,7 +85,8 @@ pub(super) async fn silence(
     };
 
     SILENCES.insert(&mut tx, caller.organisation, &row).await?;
-    audit::record_action(&mut tx, &caller, "created", ("silence", id, &incident.subject_name)).await?;
+    audit::record_action(&mut tx, &caller, "created", ("silence", id, &incident.subject_name))
+        .await?;
     tx.commit().await?;
     api.shared.wake.correlator.notify_one();
     Ok(())

@@ -55,18 +55,21 @@ pub(super) fn router() -> Router<Api> {
     Router::new()
         .route(
             &path("acknowledge"),
-            get(async |api, network, token| show_confirmation(LinkAction::Acknowledge, api, network, token).await)
-                .post(async |api, network, token, form| {
-                    perform_action(LinkAction::Acknowledge, api, network, token, form).await
-                }),
+            get(async |api, network, token| {
+                show_confirmation(LinkAction::Acknowledge, api, network, token).await
+            })
+            .post(async |api, network, token, form| {
+                perform_action(LinkAction::Acknowledge, api, network, token, form).await
+            }),
         )
         .route(
             &path("silence"),
-            get(async |api, network, token| show_confirmation(LinkAction::Silence, api, network, token).await).post(
-                async |api, network, token, form| {
-                    perform_action(LinkAction::Silence, api, network, token, form).await
-                },
-            ),
+            get(async |api, network, token| {
+                show_confirmation(LinkAction::Silence, api, network, token).await
+            })
+            .post(async |api, network, token, form| {
+                perform_action(LinkAction::Silence, api, network, token, form).await
+            }),
         )
 }
 
@@ -76,7 +79,9 @@ async fn show_confirmation(
     network: ClientNetwork,
     Path(token): Path<String>,
 ) -> Result<Response, Problem> {
-    let Some(link) = resolve_link(&api, network, action, &token).await? else { return Ok(expired_page()) };
+    let Some(link) = resolve_link(&api, network, action, &token).await? else {
+        return Ok(expired_page());
+    };
     let summary = &link.incident.summary;
     if link.incident.state == IncidentState::Resolved {
         return Ok(result_page("It is over", &html! { p { (summary) } }));
@@ -128,7 +133,9 @@ async fn perform_action(
     Path(token): Path<String>,
     Form(form): Form<ActionForm>,
 ) -> Result<Response, Problem> {
-    let Some(link) = resolve_link(&api, network, action, &token).await? else { return Ok(expired_page()) };
+    let Some(link) = resolve_link(&api, network, action, &token).await? else {
+        return Ok(expired_page());
+    };
     if link.incident.state == IncidentState::Resolved {
         return Ok(result_page("It is over", &html! { p { (link.incident.summary) } }));
     }
@@ -171,7 +178,9 @@ async fn resolve_link(
     if action == LinkAction::Acknowledge
         && incident.as_ref().is_some_and(|incident| incident.state != IncidentState::Open)
     {
-        incident = incidents::find_open_member(&mut tx, organisation, linked_incident_id).await?.or(incident);
+        incident = incidents::find_open_member(&mut tx, organisation, linked_incident_id)
+            .await?
+            .or(incident);
     }
 
     let channel = channels::get(&mut tx, organisation, ticket.channel).await?;
@@ -183,7 +192,12 @@ async fn resolve_link(
         token_family: None,
         network,
     };
-    Ok(incident.zip(channel).map(|(incident, channel)| ResolvedLink { caller, channel, linked_incident_id, incident }))
+    Ok(incident.zip(channel).map(|(incident, channel)| ResolvedLink {
+        caller,
+        channel,
+        linked_incident_id,
+        incident,
+    }))
 }
 
 fn result_page(title: &str, body: &Markup) -> Response {

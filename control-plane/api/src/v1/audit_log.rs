@@ -102,7 +102,8 @@ async fn list(
     let before = page.cursor_id()?.unwrap_or(AuditEntryId::max());
     let filter = build_filter(query.actor, query.kind, query.subject, (query.from, query.to));
     let mut tx = api.shared.store.read().await?;
-    let rows = audit::list_page(&mut tx, caller.organisation, &filter, before, page.fetch_limit()?).await?;
+    let rows = audit::list_page(&mut tx, caller.organisation, &filter, before, page.fetch_limit()?)
+        .await?;
     Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
 }
 
@@ -122,25 +123,32 @@ async fn export(
     let filter = build_filter(query.actor, query.kind, query.subject, (query.from, query.to));
 
     let mut tx = api.shared.store.read().await?;
-    let latest = audit::list_page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
+    let latest =
+        audit::list_page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
     // Entries are immutable, so the latest entry's ID can serve as the `ETag` for the whole export.
     let latest_id = latest.first().map(|entry| entry.id).unwrap_or_default();
     drop(tx);
 
     let header_row = if extension == "csv" { CSV_HEADER } else { "" };
     // Stream the entries one page at a time to keep memory use low.
-    let chunks = stream::try_unfold((AuditEntryId::max(), MAX_AUDIT_EXPORT_ENTRIES), move |(before, remaining)| {
-        let shared = api.shared.clone();
-        let filter = filter.clone();
-        async move {
-            let mut tx = shared.store.read().await?;
-            let page_size = remaining.min(MAX_PAGE_SIZE);
-            let entries = audit::list_page(&mut tx, caller.organisation, &filter, before, page_size).await?;
-            let next = entries.last().map(|last| (last.id, remaining - page_size));
-            let text: String = entries.into_iter().map(|entry| format_entry(&entry.into())).collect();
-            Ok::<_, StoreError>(next.map(|next| (text, next)))
-        }
-    });
+    let chunks = stream::try_unfold(
+        (AuditEntryId::max(), MAX_AUDIT_EXPORT_ENTRIES),
+        move |(before, remaining)| {
+            let shared = api.shared.clone();
+            let filter = filter.clone();
+            async move {
+                let mut tx = shared.store.read().await?;
+                let page_size = remaining.min(MAX_PAGE_SIZE);
+                let entries =
+                    audit::list_page(&mut tx, caller.organisation, &filter, before, page_size)
+                        .await?;
+                let next = entries.last().map(|last| (last.id, remaining - page_size));
+                let text: String =
+                    entries.into_iter().map(|entry| format_entry(&entry.into())).collect();
+                Ok::<_, StoreError>(next.map(|next| (text, next)))
+            }
+        },
+    );
 
     let headers = [
         (CONTENT_TYPE, "text/plain; charset=utf-8".to_owned()),
@@ -186,7 +194,8 @@ fn build_filter(
 
 impl From<Entry> for EntryView {
     fn from(entry: Entry) -> Self {
-        let Entry { id, at: time, actor, origin, action, kind, subject_id, subject, changes } = entry;
+        let Entry { id, at: time, actor, origin, action, kind, subject_id, subject, changes } =
+            entry;
         let at = ApiTimestamp::from(time);
         Self { id: id.as_uuid(), at, actor, origin, action, kind, subject_id, subject, changes }
     }

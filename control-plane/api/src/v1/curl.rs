@@ -38,7 +38,7 @@ struct CurlConversion {
     request_body = CurlCommand, responses((status = 200, body = CurlConversion)))]
 async fn convert(_editor: Editor, body: JsonBody) -> Result<Json<CurlConversion>, Problem> {
     let CurlCommand { command } = body.parse()?;
-    let Conversion { monitor, left_out } =
-        curl::convert(&command).map_err(|error| Problem::invalid_field("command", error.to_string()))?;
+    let Conversion { monitor, left_out } = curl::convert(&command)
+        .map_err(|error| Problem::invalid_field("command", error.to_string()))?;
     Ok(Json(CurlConversion { monitor, left_out }))
 }

@@ -3,7 +3,7 @@
 
 use super::apply::UpsertOutcome;
 use crate::input::JsonBody;
-use crate::precondition::{IfMatch, short_hash, etag_with_state};
+use crate::precondition::{IfMatch, etag_with_state, short_hash};
 use crate::resource::{self, Context, CrudResource};
 use crate::returned::DEFINITION;
 use crate::{Api, Problem};
@@ -28,7 +28,10 @@ pub(super) trait DefinitionView<S: Spec>:
 {
 }
 
-impl<S: Spec, V: CrudResource<Row = Definition<S>, New = S, Update = SpecChange<S>>> DefinitionView<S> for V {}
+impl<S: Spec, V: CrudResource<Row = Definition<S>, New = S, Update = SpecChange<S>>>
+    DefinitionView<S> for V
+{
+}
 
 /// A full or partial update to a specification.
 pub(crate) enum SpecChange<S> {
@@ -74,7 +77,8 @@ pub(super) async fn validate_monitor_names(
     organisation: OrganisationId,
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let mut unknown = Vec::from_iter(names.iter().take(MAX_MONITOR_NAMES).filter(|name| is_slug(name)).cloned());
+    let mut unknown =
+        Vec::from_iter(names.iter().take(MAX_MONITOR_NAMES).filter(|name| is_slug(name)).cloned());
     let existing = monitors::ids_by_name(tx, organisation, unknown.clone()).await?;
     unknown.retain(|name| !existing.contains_key(name));
     let deleted =
@@ -99,8 +103,9 @@ pub(super) async fn validate_added_monitors<S: Spec>(
     // indices.
     let keep_if_new =
         |name: &String| Some(name).filter(|name| is_slug(name) && !stored.contains(name)).cloned();
-    let added =
-        Vec::from_iter(names.iter().take(MAX_MONITOR_NAMES).map(|name| keep_if_new(name).unwrap_or_default()));
+    let added = Vec::from_iter(
+        names.iter().take(MAX_MONITOR_NAMES).map(|name| keep_if_new(name).unwrap_or_default()),
+    );
     references::lock_referenced_monitors(ctx.tx, ctx.caller.organisation, added.clone()).await?;
     validate_monitor_names(ctx.tx, ctx.caller.organisation, &added).await
 }
@@ -112,7 +117,9 @@ pub(super) async fn update<S: Spec, V: DefinitionView<S>, B: serde::de::Deserial
     (id, preconditions, body): (S::Id, IfMatch, JsonBody),
     to_change: fn(B) -> SpecChange<S>,
 ) -> Result<Response, Problem> {
-    let change = body.parse_update(&DEFINITION, id).map(|(body_revision, draft)| (body_revision, draft.map(to_change)))?;
+    let change = body
+        .parse_update(&DEFINITION, id)
+        .map(|(body_revision, draft)| (body_revision, draft.map(to_change)))?;
     resource::update::<V>(api, caller, id, &preconditions, change).await
 }
 
@@ -140,8 +147,13 @@ pub(super) async fn put<S: Spec, V: DefinitionView<S>>(
     let existing = S::TABLE.lock_optional(tx, caller.organisation, existing_id).await?;
     let parse_body = || body.parse_create::<S>(&DEFINITION);
     let name = parse_body()?.value.name().to_owned();
-    resource::upsert::<V>((tx, caller), name, existing, (parse_body, |_| Ok(parse_body()?.map(SpecChange::Replace))))
-        .await
+    resource::upsert::<V>(
+        (tx, caller),
+        name,
+        existing,
+        (parse_body, |_| Ok(parse_body()?.map(SpecChange::Replace))),
+    )
+    .await
 }
 
 /// Deletes a definition and returns its name, or `None` if it does not exist.
@@ -164,7 +176,9 @@ pub(super) async fn propagate_rename<S: Spec, V: DefinitionView<S>>(
 ) -> Result<(), Problem> {
     let organisation = ctx.caller.organisation;
     for definition in definitions::find::<S>(ctx.tx, organisation, Some(from)).await? {
-        let Some(before) = S::TABLE.lock(ctx.tx, organisation, definition.id).await? else { continue };
+        let Some(before) = S::TABLE.lock(ctx.tx, organisation, definition.id).await? else {
+            continue;
+        };
         let mut row = before.clone();
         replace_name(row.spec.monitors_mut(), from, to);
         if row != before {

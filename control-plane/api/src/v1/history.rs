@@ -12,7 +12,7 @@ use hyperverge_control_core::series::max_slowdown_ratios;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_services::reports::{CheckCounts, TimeByVerdict};
-use hyperverge_control_store::{charts, monitors, uptime_history, uptime};
+use hyperverge_control_store::{charts, monitors, uptime, uptime_history};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -145,17 +145,18 @@ async fn history(
             _ => charts::HalfHourlyMedians::default(),
         };
         let checks = if include_checks {
-Some(charts::count_checks(&mut tx, (organisation, id), &requested.range, now).await?)
-} else {
-None
-};
+            Some(charts::count_checks(&mut tx, (organisation, id), &requested.range, now).await?)
+        } else {
+            None
+        };
 
         items.push(MonitorHistoryView {
             monitor: id.as_uuid(),
             watched_since: monitored_since.get(&id).copied().map(ApiTimestamp::from),
             uptime,
             time,
-            measured: (!monitor_history.corrections.is_empty()).then(|| compute_stats(&monitor_history.measured_timeline())),
+            measured: (!monitor_history.corrections.is_empty())
+                .then(|| compute_stats(&monitor_history.measured_timeline())),
             corrections: monitor_history.corrections.iter().map(CorrectedSpan::from).collect(),
             checks: checks.map(CheckCounts::new),
             days: daily_breakdown(&corrected, requested.first_day, now),
@@ -186,10 +187,10 @@ impl HistoryQuery {
         let range = self.from.map_or(first_day, Timestamp::from)
             ..self.to.map_or(now, |to| Timestamp::from(to).min(now));
         if range.start < range.end {
-Ok(RequestedPeriod { first_day, range })
-} else {
-Err(Problem::invalid_field("from", "must be before `to`, and before now"))
-}
+            Ok(RequestedPeriod { first_day, range })
+        } else {
+            Err(Problem::invalid_field("from", "must be before `to`, and before now"))
+        }
     }
 }
 

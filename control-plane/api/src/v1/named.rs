@@ -50,6 +50,9 @@ pub(super) async fn resolve_monitor_id(
         }
     };
     id.map(Some).ok_or_else(|| {
-        Problem::invalid_field("monitor", "must name an existing monitor (see GET /api/v1/monitors)")
+        Problem::invalid_field(
+            "monitor",
+            "must name an existing monitor (see GET /api/v1/monitors)",
+        )
     })
 }

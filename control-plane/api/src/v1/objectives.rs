@@ -60,10 +60,16 @@ impl CrudResource for Objective {
         change.apply(row)
     }
 
-    async fn validate(ctx: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
+    async fn validate(
+        ctx: &mut Context<'_>,
+        row: &Self::Row,
+    ) -> Result<Vec<FieldProblem>, StoreError> {
         let mut reference_errors =
-            definitions::validate_added_monitors::<ObjectiveSpec>(ctx, row.id, &row.spec.monitors).await?;
-        for index in channels::lock_by_names(ctx.tx, ctx.caller.organisation, &row.spec.notify).await? {
+            definitions::validate_added_monitors::<ObjectiveSpec>(ctx, row.id, &row.spec.monitors)
+                .await?;
+        for index in
+            channels::lock_by_names(ctx.tx, ctx.caller.organisation, &row.spec.notify).await?
+        {
             reference_errors.push(FieldProblem::new(
                 format!("notify[{index}]"),
                 "names a channel that does not exist",
@@ -85,9 +91,13 @@ impl CrudResource for Objective {
         api.shared.wake.objectives.notify_one();
     }
 
-    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
+    async fn from_rows(
+        ctx: &mut Context<'_>,
+        rows: Vec<Self::Row>,
+    ) -> Result<Vec<Self>, StoreError> {
         let mut owners = ctx.load_sources("Objective", &rows).await?;
-        let mut states = objectives::load_states(ctx.tx, ctx.caller.organisation, &rows, ctx.now).await?;
+        let mut states =
+            objectives::load_states(ctx.tx, ctx.caller.organisation, &rows, ctx.now).await?;
         let to_response = |StoredObjective { id, spec, revision, created_at, updated_at }| Self {
             id: id.as_uuid(),
             name: spec.name,

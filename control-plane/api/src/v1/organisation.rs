@@ -26,7 +26,8 @@ async fn change(
     body: JsonBody,
 ) -> Result<Json<Organisation>, Problem> {
     let OrganisationChange { name } = body.parse()?;
-    let name = validate_organisation_name(&name).map_err(|problem| Problem::invalid(vec![problem]))?;
+    let name =
+        validate_organisation_name(&name).map_err(|problem| Problem::invalid(vec![problem]))?;
     let id = caller.organisation;
     let settings = api.shared.settings();
     let mut tx = api.shared.store.begin().await?;

@@ -55,7 +55,8 @@ async fn send(
     let now = tx.now().await?;
     let period = schedule.spec.calendar().previous_period(schedule.spec.every, now);
     report_mails::enqueue(&mut tx, caller.organisation, &schedule, &period, now).await?;
-    audit::record_action(&mut tx, &caller, "sent", ("report-schedule", id, &schedule.spec.name)).await?;
+    audit::record_action(&mut tx, &caller, "sent", ("report-schedule", id, &schedule.spec.name))
+        .await?;
     tx.commit().await?;
     ReportSchedule::after_commit(&api);
     crate::resource::get::<ReportSchedule>(&api, caller, id).await
@@ -82,9 +83,13 @@ impl CrudResource for ReportSchedule {
         change.apply(row)
     }
 
-    async fn validate(ctx: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
+    async fn validate(
+        ctx: &mut Context<'_>,
+        row: &Self::Row,
+    ) -> Result<Vec<FieldProblem>, StoreError> {
         let reference_errors =
-            definitions::validate_added_monitors::<ScheduleSpec>(ctx, row.id, &row.spec.monitors).await?;
+            definitions::validate_added_monitors::<ScheduleSpec>(ctx, row.id, &row.spec.monitors)
+                .await?;
         Ok(merge_problems(row.spec.validate(), reference_errors))
     }
 
@@ -95,7 +100,9 @@ impl CrudResource for ReportSchedule {
         before: Option<&Self::Row>,
         row: &Self::Row,
     ) -> Result<(), StoreError> {
-        if before.is_some_and(|before| before.spec.next_report(ctx.now) == row.spec.next_report(ctx.now)) {
+        if before
+            .is_some_and(|before| before.spec.next_report(ctx.now) == row.spec.next_report(ctx.now))
+        {
             return Ok(());
         }
         report_mails::schedule_next(ctx.tx, ctx.caller.organisation, row, ctx.now).await
@@ -105,11 +112,15 @@ impl CrudResource for ReportSchedule {
         api.shared.wake.report_emails.notify_one();
     }
 
-    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
+    async fn from_rows(
+        ctx: &mut Context<'_>,
+        rows: Vec<Self::Row>,
+    ) -> Result<Vec<Self>, StoreError> {
         let mut owners = ctx.load_sources("ReportSchedule", &rows).await?;
         let mut responses = Vec::new();
         for row in rows {
-            let emails = report_mails::latest_per_recipient(ctx.tx, ctx.caller.organisation, &row).await?;
+            let emails =
+                report_mails::latest_per_recipient(ctx.tx, ctx.caller.organisation, &row).await?;
             responses.push(Self {
                 id: row.id.as_uuid(),
                 state: ReportScheduleState {

@@ -1,6 +1,8 @@
 //! Endpoints for silences, which suppress notifications about a known problem.
 
-use super::suppressions::{self, SuppressionChange, KindSpecificFields, NewSuppression, SuppressionView, SuppressionsQuery};
+use super::suppressions::{
+    self, KindSpecificFields, NewSuppression, SuppressionChange, SuppressionView, SuppressionsQuery,
+};
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
@@ -123,7 +125,8 @@ async fn patch(
         ends_at: change.ends_at,
         repeats: None,
     });
-    resource::update::<types::Silence>(&api, caller, id, &preconditions, (body_revision, change)).await
+    resource::update::<types::Silence>(&api, caller, id, &preconditions, (body_revision, change))
+        .await
 }
 
 /// Ends a silence immediately. The silence remains listed as a record of why notifications were

@@ -30,8 +30,10 @@ async fn list(
     let rows = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let resource_counts = sources::count_by_source(&mut tx, caller.organisation, now).await?.into_iter();
-    let page = resource_counts.filter(|(name, _)| *name > after).take(usize::try_from(rows).unwrap_or(0));
+    let resource_counts =
+        sources::count_by_source(&mut tx, caller.organisation, now).await?.into_iter();
+    let page =
+        resource_counts.filter(|(name, _)| *name > after).take(usize::try_from(rows).unwrap_or(0));
     let page = page.map(|(name, resources)| Source { name, resources }).collect();
     Paged::new(page, &query, |source| source.name.clone())
 }
@@ -52,8 +54,9 @@ async fn rename(
     let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let now = tx.now().await?;
     let resource_counts = sources::count_by_source(&mut tx, caller.organisation, now).await?;
-    let resources =
-        *resource_counts.get(&from).ok_or_else(|| Problem::invalid_field("from", "must name a source"))?;
+    let resources = *resource_counts
+        .get(&from)
+        .ok_or_else(|| Problem::invalid_field("from", "must name a source"))?;
     // Don't merge two sources, because pruning either one would then delete the other's resources.
     if resource_counts.contains_key(&to) {
         return Err(Problem::field_conflict("to", "is the name of a source"));
@@ -61,7 +64,8 @@ async fn rename(
 
     sources::rename(&mut tx, caller.organisation, &from, &to).await?;
     let changes = Diff::between(&Field::Name(&from), &Field::Name(&to));
-    let entry = AuditEvent { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
+    let entry =
+        AuditEvent { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
     Ok(Json(Source { name: to, resources }))
@@ -71,11 +75,11 @@ async fn rename(
 pub(super) fn parse_name(field: &str, input: &str) -> Result<String, Problem> {
     let name = input.trim();
     if (1..=MAX_SOURCE_CHARS).contains(&name.chars().count()) && !name.contains(char::is_control) {
-Ok(name.to_owned())
-} else {
-Err(Problem::invalid_field(
+        Ok(name.to_owned())
+    } else {
+        Err(Problem::invalid_field(
             field,
             format!("must be 1 to {MAX_SOURCE_CHARS} characters of one line"),
         ))
-}
+    }
 }

@@ -75,11 +75,16 @@ async fn post_defaults(
         return Err(Problem::invalid_field("incident_id", "names an incident that does not exist"));
     };
 
-    let mut affected_monitors =
-        monitors::ids_by_name(ctx.tx, ctx.caller.organisation, Vec::from_iter(page.monitor_names())).await?;
+    let mut affected_monitors = monitors::ids_by_name(
+        ctx.tx,
+        ctx.caller.organisation,
+        Vec::from_iter(page.monitor_names()),
+    )
+    .await?;
     affected_monitors.retain(|_, id| id.to_string() == incident.subject_id);
-    let components =
-        page.components().filter(|part| part.monitors.iter().any(|name| affected_monitors.contains_key(name)));
+    let components = page
+        .components()
+        .filter(|part| part.monitors.iter().any(|name| affected_monitors.contains_key(name)));
     let start = incident.started_at.clamp(ctx.now - limits::MAX_POST_BACKDATE, ctx.now);
     Ok((start, components.map(|part| part.name.clone()).collect()))
 }
@@ -108,7 +113,14 @@ async fn notify_subscribers(
         return Ok(());
     }
     let post_key = (row.page_id, row.post.id);
-    status_subscribers::enqueue_update(ctx.tx, ctx.caller.organisation, post_key, posted_at, ctx.now).await
+    status_subscribers::enqueue_update(
+        ctx.tx,
+        ctx.caller.organisation,
+        post_key,
+        posted_at,
+        ctx.now,
+    )
+    .await
 }
 
 impl CrudResource for types::StatusPost {
@@ -169,7 +181,9 @@ impl CrudResource for types::StatusPost {
             components: change.parts.unwrap_or(post.components),
             starts_at: change.starts_at.map_or(post.starts_at, Timestamp::from),
             ends_at: change.ends_at.map(Timestamp::from).or(post.ends_at),
-            updates: change.updates.map_or(post.updates, |new_updates| build_updates(new_updates, now)),
+            updates: change
+                .updates
+                .map_or(post.updates, |new_updates| build_updates(new_updates, now)),
             ..post
         }
         .normalised();
@@ -199,9 +213,13 @@ impl CrudResource for types::StatusPost {
         Ok(problems)
     }
 
-    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<StoredPost>) -> Result<Vec<Self>, StoreError> {
+    async fn from_rows(
+        ctx: &mut Context<'_>,
+        rows: Vec<StoredPost>,
+    ) -> Result<Vec<Self>, StoreError> {
         let organisation = ctx.caller.organisation;
-        let pages = STATUS_PAGES.list(ctx.tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new());
+        let pages =
+            STATUS_PAGES.list(ctx.tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new());
         let page_names: BTreeMap<StatusPageId, String> =
             pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
 
@@ -337,7 +355,8 @@ async fn update(
 
     let mut ctx = Context { tx: &mut tx, caller, now };
     let (row, _) =
-        resource::update_locked::<types::StatusPost>(&mut ctx, row, Draft { value, problems }).await?;
+        resource::update_locked::<types::StatusPost>(&mut ctx, row, Draft { value, problems })
+            .await?;
     notify_subscribers(&mut ctx, &row, posted_at).await?;
     tx.commit().await?;
 

@@ -2,7 +2,7 @@
 //! comment or a window's name.
 
 use crate::page::{PageQuery, Paged};
-use crate::precondition::{IfMatch, short_hash, etag_with_state, etag_with_source};
+use crate::precondition::{IfMatch, etag_with_source, etag_with_state, short_hash};
 use crate::resource::{self, Context, CrudResource};
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use http::{HeaderValue, StatusCode};
@@ -13,7 +13,7 @@ use hyperverge_control_core::ids::{IncidentId, SuppressionId};
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::NameChanges;
-use hyperverge_control_core::notification::repeat::{NEVER, MAX_RECURRENCE_GAP, Recurrence};
+use hyperverge_control_core::notification::repeat::{MAX_RECURRENCE_GAP, NEVER, Recurrence};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
@@ -39,9 +39,15 @@ fn repeats_response(repeats: Recurrence) -> types::Repeats {
 }
 
 /// Returns the first active period of a suppression created at `now`.
-pub(super) fn first_period(new: &NewSuppression, repeats: Option<&Recurrence>, now: Timestamp) -> Range<Timestamp> {
+pub(super) fn first_period(
+    new: &NewSuppression,
+    repeats: Option<&Recurrence>,
+    now: Timestamp,
+) -> Range<Timestamp> {
     let requested = new.starts_at.map_or(now, Timestamp::from)..Timestamp::from(new.ends_at);
-    let first = repeats.filter(|_| !requested.is_empty()).and_then(|repeats| repeats.first_occurrence(&requested, now));
+    let first = repeats
+        .filter(|_| !requested.is_empty())
+        .and_then(|repeats| repeats.first_occurrence(&requested, now));
     // Clamp the start to `now`, so that the suppression doesn't cover notifications that were
     // already sent.
     first.unwrap_or(requested.start.max(now)..requested.end)
@@ -121,7 +127,10 @@ impl<V: SuppressionView> CrudResource for V {
         }
     };
 
-    async fn build_row(ctx: &mut Context<'_>, new: NewSuppression) -> Result<StoredSuppression, Problem> {
+    async fn build_row(
+        ctx: &mut Context<'_>,
+        new: NewSuppression,
+    ) -> Result<StoredSuppression, Problem> {
         let caller = ctx.caller;
         let now = ctx.now;
         let repeats = new.repeats.clone().map(Recurrence::from);
@@ -129,9 +138,11 @@ impl<V: SuppressionView> CrudResource for V {
 
         let mut matchers = matchers_from_request(new.matchers);
         if let Some(id) = new.incident_id {
-            let unknown_incident = || Problem::invalid_field("incident_id", "must be the id of an incident");
-            let incident =
-                incidents::get(ctx.tx, caller.organisation, id).await?.ok_or_else(unknown_incident)?;
+            let unknown_incident =
+                || Problem::invalid_field("incident_id", "must be the id of an incident");
+            let incident = incidents::get(ctx.tx, caller.organisation, id)
+                .await?
+                .ok_or_else(unknown_incident)?;
             // Match the incident's monitor too, because a warning that escalates to an outage opens
             // a new incident.
             if let Some(id) = incident.monitor_id()
@@ -187,9 +198,12 @@ impl<V: SuppressionView> CrudResource for V {
         }
 
         let current = &mut row.suppression;
-        let matchers_changed = change.matchers.is_some_and(|requested| matchers_from_request(requested) != current.matchers);
-        let start_changed =
-            change.starts_at.is_some_and(|requested| Timestamp::from(requested) != current.starts_at);
+        let matchers_changed = change
+            .matchers
+            .is_some_and(|requested| matchers_from_request(requested) != current.matchers);
+        let start_changed = change
+            .starts_at
+            .is_some_and(|requested| Timestamp::from(requested) != current.starts_at);
         if let Some(text) = change.text {
             current.text = text;
         }
@@ -249,14 +263,17 @@ impl<V: SuppressionView> CrudResource for V {
     ) -> Result<Vec<Self>, StoreError> {
         let monitor_names = rows.iter().flat_map(|row| &row.suppression.matchers.monitors);
         let monitor_names = monitor_names.collect::<BTreeSet<_>>().into_iter().cloned().collect();
-        let existing_monitors = monitors::ids_by_name(ctx.tx, ctx.caller.organisation, monitor_names).await?;
+        let existing_monitors =
+            monitors::ids_by_name(ctx.tx, ctx.caller.organisation, monitor_names).await?;
         let owners = ctx.load_sources("MaintenanceWindow", &rows).await?;
         let is_unknown = |name: &&String| *name != ANY && !existing_monitors.contains_key(*name);
 
         let to_response = |row: StoredSuppression| {
             let lookahead = ctx.now..ctx.now + MAX_RECURRENCE_GAP;
-            let next_period = row.occurrences(&lookahead).into_iter().find(|period| period.end > ctx.now);
-            let next_starts_at = next_period.as_ref().map(|period| ApiTimestamp::from(period.start));
+            let next_period =
+                row.occurrences(&lookahead).into_iter().find(|period| period.end > ctx.now);
+            let next_starts_at =
+                next_period.as_ref().map(|period| ApiTimestamp::from(period.start));
             let Suppression { id, text, matchers, incident_id, starts_at, ends_at, .. } =
                 row.suppression;
             let common = types::Suppression {
@@ -289,14 +306,15 @@ impl<V: SuppressionView> CrudResource for V {
     }
 
     fn etag(&self) -> HeaderValue {
-        let types::Suppression { revision, state, unknown_monitors, source, .. } = self.common_fields();
+        let types::Suppression { revision, state, unknown_monitors, source, .. } =
+            self.common_fields();
         let state =
             self.next_starts_at().map_or(state.to_string(), |next| format!("{state}-{}", next.0));
         let tag = if unknown_monitors.is_empty() {
-etag_with_state(*revision, &state)
-} else {
-etag_with_state(*revision, &format!("{state}-{}", short_hash(unknown_monitors)))
-};
+            etag_with_state(*revision, &state)
+        } else {
+            etag_with_state(*revision, &format!("{state}-{}", short_hash(unknown_monitors)))
+        };
         etag_with_source(tag, source.as_ref())
     }
 }

@@ -21,7 +21,8 @@ async fn create_resources(app: &TestApp, token: &str) -> Vec<String> {
         ("silences", json!({ "comment": "a", "matchers": matchers, "ends_at": ends_at })),
         ("maintenance-windows", json!({ "name": "a", "matchers": matchers, "ends_at": ends_at })),
     ] {
-        let created = app.post(&format!("/api/v1/{kind}"), token, body).await.assert_status(201).json();
+        let created =
+            app.post(&format!("/api/v1/{kind}"), token, body).await.assert_status(201).json();
         paths.push(format!("/api/v1/{kind}/{}", created["id"].as_str().unwrap()));
     }
     paths
@@ -76,7 +77,10 @@ async fn changing_immutable_field_is_rejected() {
             }
             _ => continue,
         };
-        app.request(Method::PATCH, &path, &token, change).await.assert_status(422).assert_field_error(field);
+        app.request(Method::PATCH, &path, &token, change)
+            .await
+            .assert_status(422)
+            .assert_field_error(field);
     }
 }
 

@@ -3,7 +3,7 @@
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::users;
-use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use serde_json::{Value, json};
 
 fn credentials(email: &str) -> Value {
@@ -28,7 +28,8 @@ async fn only_first_registration_succeeds_and_becomes_owner() {
     let email = owner["email"].as_str().unwrap();
     assert_eq!(email, email.to_lowercase());
 
-    let rejected = app.post("/auth/register", "", credentials("late@example.com")).await.assert_status(403);
+    let rejected =
+        app.post("/auth/register", "", credentials("late@example.com")).await.assert_status(403);
     assert_eq!(rejected.json()["type"], "urn:hyperverge:problem:forbidden");
     let tokens = app.login(email).await;
     assert_eq!(tokens["expires_in"], 900);
@@ -40,7 +41,11 @@ async fn only_first_registration_succeeds_and_becomes_owner() {
 async fn invalid_registration_reports_field_errors() {
     let app = TestApp::new().await;
     let body = json!({ "email": "nobody", "password": "short" });
-    app.post("/auth/register", "", body).await.assert_status(422).assert_field_error("email").assert_field_error("password");
+    app.post("/auth/register", "", body)
+        .await
+        .assert_status(422)
+        .assert_field_error("email")
+        .assert_field_error("password");
     let body = json!({ "email": "a@example.com", "password": "x".repeat(1025) });
     app.post("/auth/register", "", body).await.assert_status(422).assert_field_error("password");
     let body = json!({ "email": "a@example.com", "pasword": PASSWORD });
@@ -87,8 +92,11 @@ async fn refresh_token_reuse_revokes_session() {
 #[tokio::test]
 async fn logout_and_role_change_revoke_tokens_immediately() {
     let app = TestApp::new().await;
-    let registered =
-        app.post("/auth/register", "", credentials("ann@example.com")).await.assert_status(201).json();
+    let registered = app
+        .post("/auth/register", "", credentials("ann@example.com"))
+        .await
+        .assert_status(201)
+        .json();
     let tokens = app.login("ann@example.com").await;
     let access_token = tokens["access_token"].as_str().unwrap();
     app.post("/auth/logout", access_token, Value::Null).await.assert_status(204);

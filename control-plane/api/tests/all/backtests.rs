@@ -38,7 +38,10 @@ async fn invalid_backtest_request_reports_field_errors() {
             (json!({ "regions": ["nowhere"] }), "regions[0]"),
             (json!({ "polcy": {} }), "polcy"),
         ] {
-            app.post(PATH, &token, body(overrides)).await.assert_status(422).assert_field_error(field);
+            app.post(PATH, &token, body(overrides))
+                .await
+                .assert_status(422)
+                .assert_field_error(field);
         }
         app.post(PATH, &token, json!([])).await.assert_status(400);
     })
@@ -59,7 +62,10 @@ async fn backtest_compares_actual_and_proposed_alerts() {
             assert_eq!(response["proposed"]["regions"], json!(["eu-west"]));
             assert_eq!(response["proposed"]["outages"], json!([]));
             let sent_outage = &response["sent"]["outages"][0];
-            assert_eq!((&sent_outage["verdict"], &sent_outage["scope"]), (&json!("down"), &json!("global")));
+            assert_eq!(
+                (&sent_outage["verdict"], &sent_outage["scope"]),
+                (&json!("down"), &json!("global"))
+            );
             assert_eq!(sent_outage["resolved_at"], Value::Null);
             assert_eq!(response["read"]["results"], 0);
             let caveats = response["unknown"].to_string();

@@ -58,7 +58,10 @@ async fn invalid_monitor_reports_field_errors() {
         assert_eq!(response.status, 422, "{changes}: {response:?}");
         response.assert_field_error(field);
     }
-    app.post("/monitors", &token, json!({ "name": "a" })).await.assert_status(422).assert_field_error("target");
+    app.post("/monitors", &token, json!({ "name": "a" }))
+        .await
+        .assert_status(422)
+        .assert_field_error("target");
 
     let list = app.get("/monitors", &token).await.assert_status(200).json();
     assert_eq!(list["items"], json!([]));
@@ -68,7 +71,8 @@ async fn invalid_monitor_reports_field_errors() {
 async fn rejected_patch_leaves_monitor_unchanged() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let created = app.post("/monitors", &token, monitor_with(json!({}))).await.assert_status(201).json();
+    let created =
+        app.post("/monitors", &token, monitor_with(json!({}))).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     for (field, patch) in [
         ("id", json!({ "id": "x" })),
@@ -81,7 +85,9 @@ async fn rejected_patch_leaves_monitor_unchanged() {
         response.assert_status(422).assert_field_error(field);
     }
     app.request(http::Method::PATCH, &path, &token, json!([])).await.assert_status(400);
-    app.request(http::Method::PATCH, &path, &token, json!({ "revision": 9 })).await.assert_status(412);
+    app.request(http::Method::PATCH, &path, &token, json!({ "revision": 9 }))
+        .await
+        .assert_status(412);
     assert_eq!(app.get(&path, &token).await.assert_status(200).json(), created);
 }
 
@@ -99,7 +105,10 @@ async fn invalid_region_or_token_reports_field_errors() {
         ("enrollment-tokens", "expires_in", json!({ "region": "eu", "expires_in": "5s" })),
         ("enrollment-tokens", "expires_in", json!({ "region": "eu", "expires_in": 60 })),
     ] {
-        app.post(&format!("/api/v1/{path}"), &token, body).await.assert_status(422).assert_field_error(field);
+        app.post(&format!("/api/v1/{path}"), &token, body)
+            .await
+            .assert_status(422)
+            .assert_field_error(field);
     }
     for path in ["regions", "enrollment-tokens"] {
         let list = app.get(&format!("/api/v1/{path}"), &token).await.assert_status(200).json();

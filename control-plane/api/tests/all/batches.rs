@@ -8,7 +8,8 @@ fn monitor(name: &str, dependencies: &[&str]) -> Value {
 }
 
 fn names_with_action<'a>(response: &'a Value, action: &str) -> Vec<&'a str> {
-    let items = response["items"].as_array().unwrap().iter().filter(|item| item["action"] == action);
+    let items =
+        response["items"].as_array().unwrap().iter().filter(|item| item["action"] == action);
     items.map(|item| item["name"].as_str().unwrap()).collect()
 }
 
@@ -21,7 +22,10 @@ async fn batched_apply_enforces_unique_names_and_dependencies() {
         app.post("/api/v1/apply", &owner, body).await.assert_status(200).json()
     };
     let duplicate_result = apply("git", &[monitor("a", &[]), monitor("a", &[])]).await;
-    assert_eq!((names_with_action(&duplicate_result, "refused"), &duplicate_result["applied"]), (vec!["a"], &json!(false)));
+    assert_eq!(
+        (names_with_action(&duplicate_result, "refused"), &duplicate_result["applied"]),
+        (vec!["a"], &json!(false))
+    );
 
     let mut monitors: Vec<Value> = (0..250).map(|n| monitor(&format!("m{n}"), &[])).collect();
     monitors.push(monitor("child", &["m1", "m249"]));
@@ -36,7 +40,10 @@ async fn batched_apply_enforces_unique_names_and_dependencies() {
     apply("other", &[monitor("grandchild", &[])]).await;
     monitors[0]["http"]["auth"]["bearer"] = json!("second-token");
     let pruned = apply("git", &monitors[..1]).await;
-    assert_eq!((names_with_action(&pruned, "changed"), names_with_action(&pruned, "ended").len()), (vec!["m0"], 250));
+    assert_eq!(
+        (names_with_action(&pruned, "changed"), names_with_action(&pruned, "ended").len()),
+        (vec!["m0"], 250)
+    );
     let log = app.get("/api/v1/audit-log?subject=m249", &owner).await.assert_status(200).json();
     assert_eq!([&log["items"][0]["action"], &log["items"][1]["action"]], ["deleted", "created"]);
     let remaining = app.get("/api/v1/monitors", &owner).await.assert_status(200).json();
@@ -52,5 +59,8 @@ async fn rejected_dependency_is_not_reported_as_missing() {
     let response = app.post("/api/v1/apply", &owner, body).await.assert_status(200).json();
     let error_message = |index: usize| &response["items"][index]["errors"][0]["rule"];
     assert_eq!(error_message(0), "names a monitor that does not exist");
-    assert_eq!(error_message(1), "names a new monitor that has an error, or that depends on this one");
+    assert_eq!(
+        error_message(1),
+        "names a new monitor that has an error, or that depends on this one"
+    );
 }

@@ -3,7 +3,7 @@
 use axum::body::Body;
 use http::{Method, Request};
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 use serde_json::json;
 
 async fn get_if_none_match(app: &TestApp, path: &str, token: &str, etag: &str) -> TestResponse {
@@ -38,7 +38,9 @@ async fn matching_etag_returns_not_modified() {
 
     let list_etag = app.get("/monitors", &token).await.headers["etag"].clone();
     app.request(Method::PATCH, path, &token, json!({ "interval": "30s" })).await.assert_status(200);
-    get_if_none_match(&app, "/monitors", &token, list_etag.to_str().unwrap()).await.assert_status(200);
+    get_if_none_match(&app, "/monitors", &token, list_etag.to_str().unwrap())
+        .await
+        .assert_status(200);
     get_if_none_match(&app, path, &token, "\"1\"").await.assert_status(200);
     get_if_none_match(&app, path, "", "\"2\"").await.assert_status(401);
 }
@@ -88,7 +90,10 @@ async fn if_match_accepts_unquoted_revision_and_explains_errors() {
 
     patch_if_match("1", "30s").await.assert_status(200);
     patch_if_match("W/\"2\"", "40s").await.assert_status(200);
-    assert_eq!(patch_if_match("1", "50s").await.assert_status(412).json()["detail"], "the present revision is 3");
+    assert_eq!(
+        patch_if_match("1", "50s").await.assert_status(412).json()["detail"],
+        "the present revision is 3"
+    );
     let problem = patch_if_match("abc", "50s").await.assert_status(412).json();
     let detail = problem["detail"].as_str().unwrap();
     assert!(detail.contains("If-Match must be the ETag") && detail.contains("\"3\""), "{detail}");

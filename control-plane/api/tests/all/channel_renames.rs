@@ -12,7 +12,8 @@ const WEBHOOK_URL: &str = "https://example.com/hook";
 async fn channel_rename_updates_monitors_routes_and_slos() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
-        let webhook_body = |name| json!({ "name": name, "kind": "webhook", "config": { "url": WEBHOOK_URL } });
+        let webhook_body =
+            |name| json!({ "name": name, "kind": "webhook", "config": { "url": WEBHOOK_URL } });
         let channel = editor.create("channels", webhook_body("old")).await;
         editor.create("channels", webhook_body("other")).await;
         let monitor = editor.create_monitor("shop", json!({ "notify": ["old", "other"] })).await;
@@ -26,18 +27,24 @@ async fn channel_rename_updates_monitors_routes_and_slos() {
         let slo = editor.create("objectives", slo).await;
 
         let duplicate_name = json!({ "name": "other" });
-        let response = editor.app.request(Method::PATCH, &channel, &editor.token, duplicate_name).await;
+        let response =
+            editor.app.request(Method::PATCH, &channel, &editor.token, duplicate_name).await;
         response.assert_status(409).assert_field_error("name");
         editor.rename(&channel, "new").await;
         assert_eq!(editor.get(&monitor).await["notify"], json!(["new", "other"]));
         assert_eq!(editor.get(&route).await["channels"], json!(["new"]));
         assert_eq!(editor.get(&escalating_route).await["escalate"][0]["channels"], json!(["new"]));
         let updated_slo = editor.get(&slo).await;
-        assert_eq!((&updated_slo["notify"], &updated_slo["monitors"]), (&json!(["new"]), &json!(["old"])));
+        assert_eq!(
+            (&updated_slo["notify"], &updated_slo["monitors"]),
+            (&json!(["new"]), &json!(["old"]))
+        );
         assert_eq!(editor.get(&unrelated).await["revision"], 1);
         for path in [&monitor, &route, &escalating_route, &slo] {
             assert_eq!(editor.get(path).await["revision"], 2, "{path}");
-            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id_from_path::<Uuid>(path))).await;
+            let log = editor
+                .get(&format!("/api/v1/audit-log?subject={}", id_from_path::<Uuid>(path)))
+                .await;
             assert_eq!(log["items"][0]["action"], "changed", "{path}: {log}");
         }
     })

@@ -14,7 +14,8 @@ pub(crate) fn webhook(name: &str) -> Value {
 async fn webhook_secret_is_returned_only_once() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
-    let response = app.post("/api/v1/channels", &owner, webhook("on-call")).await.assert_status(201);
+    let response =
+        app.post("/api/v1/channels", &owner, webhook("on-call")).await.assert_status(201);
     assert_eq!(response.headers["etag"], "\"1\"");
     let created = response.json();
     let secret = created["secret"].as_str().unwrap();
@@ -97,7 +98,10 @@ async fn invalid_channels_are_rejected_and_not_stored() {
             "x",
         ),
     ] {
-        app.post("/api/v1/channels", &owner, body).await.assert_status(422).assert_field_error(field);
+        app.post("/api/v1/channels", &owner, body)
+            .await
+            .assert_status(422)
+            .assert_field_error(field);
     }
 
     let two_errors = json!({ "name": "a/b", "kind": "email", "config": { "to": ["x"] } });
@@ -109,7 +113,10 @@ async fn invalid_channels_are_rejected_and_not_stored() {
     assert_eq!(app.get("/api/v1/channels", &owner).await.json()["items"], json!([]));
 
     app.post("/api/v1/channels", &owner, webhook("on-call")).await.assert_status(201);
-    app.post("/api/v1/channels", &owner, webhook("on-call")).await.assert_status(409).assert_field_error("name");
+    app.post("/api/v1/channels", &owner, webhook("on-call"))
+        .await
+        .assert_status(409)
+        .assert_field_error("name");
 }
 
 #[tokio::test]
@@ -125,10 +132,14 @@ async fn patch_updates_only_specified_channel_fields() {
     let changed = changed.json();
     assert_eq!(changed["disabled_reason"], "disabled by hand");
     assert_eq!(changed["config"]["url"], "https://example.com/hook");
-    let changed = patch(json!({ "enabled": true, "name": "renamed" })).await.assert_status(200).json();
+    let changed =
+        patch(json!({ "enabled": true, "name": "renamed" })).await.assert_status(200).json();
     assert_eq!((&changed["enabled"], &changed["name"]), (&json!(true), &json!("renamed")));
 
-    patch(json!({ "config": { "url": "gopher://x" } })).await.assert_status(422).assert_field_error("config.url");
+    patch(json!({ "config": { "url": "gopher://x" } }))
+        .await
+        .assert_status(422)
+        .assert_field_error("config.url");
     patch(json!({ "kind": "email" })).await.assert_status(422).assert_field_error("kind");
     let stale_request = http::Request::patch(&path)
         .header("authorization", format!("Bearer {owner}"))
@@ -151,7 +162,8 @@ async fn referenced_channel_cannot_be_deleted() {
         "labels": { "team": "on-call" } });
     app.post("/api/v1/monitors", &owner, unrelated_monitor).await.assert_status(201);
 
-    let error = app.request(Method::DELETE, &path, &owner, Value::Null).await.assert_status(409).json();
+    let error =
+        app.request(Method::DELETE, &path, &owner, Value::Null).await.assert_status(409).json();
     let detail = error["detail"].as_str().unwrap();
     assert!(detail.ends_with(": shop"), "{detail}");
     app.request(Method::PATCH, &path, &owner, json!({ "name": "x" })).await.assert_status(200);
@@ -188,7 +200,8 @@ async fn dead_letters_are_replayed_or_discarded_once() {
         dead_letter_ids.push(insert_dead_letter(&app, organisation, channel).await.to_string());
     }
 
-    let first_page = app.get("/api/v1/dead-letters?limit=2", &owner).await.assert_status(200).json();
+    let first_page =
+        app.get("/api/v1/dead-letters?limit=2", &owner).await.assert_status(200).json();
     assert_eq!(first_page["items"].as_array().unwrap().len(), 2);
     let first = &first_page["items"][0];
     assert_eq!(first["id"], dead_letter_ids[0].as_str());
@@ -196,7 +209,8 @@ async fn dead_letters_are_replayed_or_discarded_once() {
     assert_eq!(first["last_error"], "answered 500");
     assert_eq!(first["may_have_arrived"], true);
     let cursor = first_page["next_cursor"].as_str().unwrap();
-    let second_page = app.get(&format!("/api/v1/dead-letters?cursor={cursor}"), &owner).await.json();
+    let second_page =
+        app.get(&format!("/api/v1/dead-letters?cursor={cursor}"), &owner).await.json();
     assert_eq!(second_page["items"][0]["id"], dead_letter_ids[2].as_str());
 
     let post_action = async |id: &str, action: &str| {
@@ -264,7 +278,8 @@ async fn bulk_replay_skips_disabled_channels() {
     let (organisation, owner) = app.create_organisation().await;
     let mut paths = Vec::new();
     for name in ["one", "two"] {
-        let created = app.post("/api/v1/channels", &owner, webhook(name)).await.assert_status(201).json();
+        let created =
+            app.post("/api/v1/channels", &owner, webhook(name)).await.assert_status(201).json();
         let id = created["id"].as_str().unwrap();
         paths.push(format!("/api/v1/channels/{id}"));
         insert_dead_letter(&app, organisation, id).await;
@@ -273,11 +288,14 @@ async fn bulk_replay_skips_disabled_channels() {
 
     let replay = async |body| app.post("/api/v1/dead-letters/replay", &owner, body).await;
     replay(json!({ "channel": "three" })).await.assert_status(422).assert_field_error("channel");
-    let out_of_range = replay(json!({ "to": "2020-01-01T00:00:00Z" })).await.assert_status(200).json();
+    let out_of_range =
+        replay(json!({ "to": "2020-01-01T00:00:00Z" })).await.assert_status(200).json();
     assert_eq!(out_of_range["replayed"], 0);
     assert_eq!(replay(json!({ "channel": "one" })).await.assert_status(200).json()["replayed"], 2);
 
-    app.request(Method::PATCH, &paths[1], &owner, json!({ "enabled": false })).await.assert_status(200);
+    app.request(Method::PATCH, &paths[1], &owner, json!({ "enabled": false }))
+        .await
+        .assert_status(200);
     let result = replay(json!({})).await.assert_status(200).json();
     assert_eq!(result, json!({ "replayed": 0, "disabled_channels": ["two"] }));
 }

@@ -14,10 +14,19 @@ async fn clone_keeps_secrets_only_for_same_host_and_organisation() {
     let path = format!("/monitors?clone_of={}", copy["id"].as_str().unwrap());
     copy["name"] = json!("cart");
     copy["target"] = json!("https://example.org/cart");
-    app.post(&path, &token, copy.clone()).await.assert_status(422).assert_field_error("http.auth.bearer");
+    app.post(&path, &token, copy.clone())
+        .await
+        .assert_status(422)
+        .assert_field_error("http.auth.bearer");
     copy["target"] = json!("https://example.com/cart");
-    app.post(&path, &other_token, copy.clone()).await.assert_status(422).assert_field_error("clone_of");
-    app.post("/monitors", &token, copy.clone()).await.assert_status(422).assert_field_error("http.auth.bearer");
+    app.post(&path, &other_token, copy.clone())
+        .await
+        .assert_status(422)
+        .assert_field_error("clone_of");
+    app.post("/monitors", &token, copy.clone())
+        .await
+        .assert_status(422)
+        .assert_field_error("http.auth.bearer");
     assert!(!app.post(&path, &token, copy).await.assert_status(201).text.contains("tiger-7"));
 }
 
@@ -28,9 +37,13 @@ async fn title_is_validated_searchable_and_not_sent_to_agents() {
     let monitor_with_title =
         |title: &str| json!({ "name": "a", "title": title, "target": "https://a.example" });
     for title in ["two\nlines", &"x".repeat(121)] {
-        app.post("/monitors", &token, monitor_with_title(title)).await.assert_status(422).assert_field_error("title");
+        app.post("/monitors", &token, monitor_with_title(title))
+            .await
+            .assert_status(422)
+            .assert_field_error("title");
     }
-    let created = app.post("/monitors", &token, monitor_with_title(" Shop (EU) ")).await.assert_status(201);
+    let created =
+        app.post("/monitors", &token, monitor_with_title(" Shop (EU) ")).await.assert_status(201);
     assert!(!to_agent_json(created.text.clone()).contains("title"));
     for path in ["/monitors?text=SHOP", "/api/v1/board"] {
         assert_eq!(

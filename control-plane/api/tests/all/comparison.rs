@@ -2,8 +2,8 @@
 
 use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::format_utc;
-use hyperverge_test_fixtures::latency_fixture::{LatencyFixture, CHECK_INTERVAL};
 use hyperverge_test_fixtures::editor::timestamp_json;
+use hyperverge_test_fixtures::latency_fixture::{CHECK_INTERVAL, LatencyFixture};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
@@ -56,9 +56,16 @@ async fn outdated_certificate_is_reported_as_region_difference() {
         let mut fixture = LatencyFixture::new(store).await;
         let start = fixture.next_check_at;
         let expiry = [4_000_000_000, 4_005_000_000, 4_005_000_000];
-        fixture.run_checks(2, |_, region, row| row.certificate_expires_s = Some(expiry[region])).await;
+        fixture
+            .run_checks(2, |_, region, row| row.certificate_expires_s = Some(expiry[region]))
+            .await;
         let differences = &fixture.get("region-differences").await["items"];
-        let actual = json!([differences[0]["region"], differences[0]["kind"], differences[0]["since"], differences[1]]);
+        let actual = json!([
+            differences[0]["region"],
+            differences[0]["kind"],
+            differences[0]["since"],
+            differences[1]
+        ]);
         assert_eq!(actual, json!(["eu-west", "certificate", timestamp_json(start), null]));
     })
     .await;
@@ -70,7 +77,9 @@ async fn failure_in_all_regions_is_not_reported_as_difference() {
         let mut fixture = LatencyFixture::new(store).await;
         let hosts = [66, 1, 1];
         fixture
-            .run_checks(1, |_, region, row| row.address = Some(format!("192.0.2.{}:443", hosts[region])))
+            .run_checks(1, |_, region, row| {
+                row.address = Some(format!("192.0.2.{}:443", hosts[region]))
+            })
             .await;
         fixture.regions.set_failing_regions(&fixture.monitors[..1], &[0]).await;
         assert_eq!(
@@ -104,7 +113,8 @@ async fn dashboard_lists_latest_checks_from_all_regions() {
         let response = fixture.get(&path).await;
         let checks = response["items"][0]["checks"].as_array().unwrap();
         assert_eq!(checks.len(), 30);
-        let slow: Vec<_> = checks[..3].iter().filter(|check| check["duration"] == 2_620.0).collect();
+        let slow: Vec<_> =
+            checks[..3].iter().filter(|check| check["duration"] == 2_620.0).collect();
         assert_eq!((slow.len(), &slow[0]["region"]), (1, &json!("eu-west")));
 
         let (_, other_token) = fixture.app.create_organisation().await;

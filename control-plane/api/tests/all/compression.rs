@@ -6,7 +6,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use http::{HeaderMap, Method, Request};
 use http_body_util::BodyExt;
-use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 use serde_json::json;
 use std::io::{Read, Write};
 use tower::ServiceExt;
@@ -45,7 +45,12 @@ async fn gzip_request_limit_applies_to_decompressed_size() {
 }
 
 /// Sends a request that accepts gzip, and returns the response headers and raw body.
-async fn request_with_gzip(app: &TestApp, method: Method, path: &str, token: &str) -> (HeaderMap, Vec<u8>) {
+async fn request_with_gzip(
+    app: &TestApp,
+    method: Method,
+    path: &str,
+    token: &str,
+) -> (HeaderMap, Vec<u8>) {
     let request = Request::builder()
         .method(method)
         .uri(path)
@@ -82,7 +87,8 @@ async fn large_responses_are_compressed_when_client_accepts_gzip() {
     let weak_etag = format!("W/{}", plain.headers["etag"].to_str().unwrap());
     assert_eq!(headers["etag"], weak_etag.as_str());
 
-    let (head_headers, head_body) = request_with_gzip(&app, Method::HEAD, "/monitors", &token).await;
+    let (head_headers, head_body) =
+        request_with_gzip(&app, Method::HEAD, "/monitors", &token).await;
     assert!(head_body.is_empty());
     for name in ["content-encoding", "content-type", "etag", "vary", "cache-control"] {
         assert_eq!(head_headers[name], headers[name], "{name}");

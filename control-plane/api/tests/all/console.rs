@@ -5,7 +5,7 @@ use axum::body::Body;
 use http::Request;
 use http::header::{CONTENT_TYPE, COOKIE, SET_COOKIE};
 use hyperverge_control_core::people::Role;
-use hyperverge_test_fixtures::app::{TestResponse, TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp, TestResponse};
 use hyperverge_test_fixtures::seed::insert_dead_letter;
 use serde_json::{Value, json};
 
@@ -28,7 +28,9 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
     let mut ids = Vec::new();
     for name in ["checkout", "search"] {
         let monitor = json!({ "name": name, "target": "https://example.com/" });
-        ids.push(app.post("/monitors", &token, monitor).await.assert_status(201).json()["id"].clone());
+        ids.push(
+            app.post("/monitors", &token, monitor).await.assert_status(201).json()["id"].clone(),
+        );
     }
     let board = app.get("/api/v1/board", &token).await.assert_status(200).json();
     let names: Vec<&Value> =
@@ -39,7 +41,8 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
     );
 
     let path = format!("/monitors/{}", ids[0].as_str().unwrap());
-    let disabled = json!({ "name": "checkout", "target": "https://example.com/", "enabled": false });
+    let disabled =
+        json!({ "name": "checkout", "target": "https://example.com/", "enabled": false });
     app.request(http::Method::PUT, &path, &token, disabled).await.assert_status(200);
     let board = wait_for_board_update(&app, &token, &board["next"]).await;
     assert_eq!((&board["items"][0]["id"], &board["items"][1]), (&ids[0], &Value::Null));
@@ -52,7 +55,10 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
     let board = wait_for_board_update(&app, &token, &board["next"]).await;
     assert_eq!((&board["gone"], &board["items"]), (&json!([ids[0]]), &json!([])));
     let (_, other_token) = app.create_organisation().await;
-    assert_eq!(app.get("/api/v1/board", &other_token).await.assert_status(200).json()["items"], json!([]));
+    assert_eq!(
+        app.get("/api/v1/board", &other_token).await.assert_status(200).json()["items"],
+        json!([])
+    );
 }
 
 #[tokio::test]
@@ -62,7 +68,8 @@ async fn dashboard_rejects_expired_cursor_but_accepts_replica_cursor() {
     app.get("/api/v1/board?since=1", &token).await.assert_status(410);
     // Behind a load balancer, the cursor may come from a replica with a slightly newer snapshot.
     let replica = TestApp::replica_of(&app);
-    let newer_cursor = replica.get("/api/v1/board", &token).await.assert_status(200).json()["next"].clone();
+    let newer_cursor =
+        replica.get("/api/v1/board", &token).await.assert_status(200).json()["next"].clone();
     app.get(&format!("/api/v1/board?since={newer_cursor}"), &token).await.assert_status(200);
 }
 
@@ -72,7 +79,8 @@ async fn deliveries_are_filtered_by_channel_and_state() {
     let (organisation, token) = app.create_organisation().await;
     let mut channels = Vec::new();
     for name in ["on-call", "chat"] {
-        let created = app.post("/api/v1/channels", &token, webhook(name)).await.assert_status(201).json();
+        let created =
+            app.post("/api/v1/channels", &token, webhook(name)).await.assert_status(201).json();
         channels.push(created["id"].as_str().unwrap().to_owned());
     }
     let dead_letter_id = insert_dead_letter(&app, organisation, &channels[0]).await;
@@ -90,7 +98,10 @@ async fn deliveries_are_filtered_by_channel_and_state() {
             app.get(&format!("/api/v1/deliveries?{query}"), &token).await.assert_status(200).json();
         assert_eq!(page["items"].as_array().unwrap().len(), count, "{query}");
     }
-    app.get("/api/v1/deliveries?state=gone", &token).await.assert_status(422).assert_field_error("state");
+    app.get("/api/v1/deliveries?state=gone", &token)
+        .await
+        .assert_status(422)
+        .assert_field_error("state");
 }
 
 /// Posts an empty JSON object, using the cookie set by `response`.

@@ -3,7 +3,7 @@
 use axum::body::Body;
 use http::{Method, Request};
 use hyperverge_control_base::settings::Settings;
-use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 
 const APP_ORIGIN: &str = "https://app.example.com";
 

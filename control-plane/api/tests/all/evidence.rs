@@ -45,7 +45,10 @@ fn check_result(monitor_id: MonitorId, slot: i64, symbol: char) -> NewResult {
 
 /// Opens an incident and stores one check per minute for each `(region, pattern)` pair. Returns the
 /// access token, incident ID and monitor ID.
-async fn setup_incident_with_checks(app: &TestApp, checks: &[(&str, &str)]) -> (String, String, String) {
+async fn setup_incident_with_checks(
+    app: &TestApp,
+    checks: &[(&str, &str)],
+) -> (String, String, String) {
     let (organisation, token) = app.create_organisation().await;
     let (incident, monitor) = insert_open_incident(app, organisation, "shop").await;
     for (region, pattern) in checks {
@@ -53,7 +56,11 @@ async fn setup_incident_with_checks(app: &TestApp, checks: &[(&str, &str)]) -> (
         let mut tx = app.shared.store.begin().await.unwrap();
         let origin = Origin {
             organisation_id: organisation,
-            region_id: regions::find_by_name(&mut tx, organisation, region).await.unwrap().unwrap().id,
+            region_id: regions::find_by_name(&mut tx, organisation, region)
+                .await
+                .unwrap()
+                .unwrap()
+                .id,
             agent_id,
             undated: false,
             received_at: FIRST_CHECK.to_millis(),
@@ -74,7 +81,8 @@ fn region_and_slot(check: &Value) -> String {
 #[tokio::test]
 async fn results_are_filtered_by_outcome_and_time() {
     let app = TestApp::new().await;
-    let (token, _, monitor) = setup_incident_with_checks(&app, &[("eu-west", "x.sx."), ("us-east", ".x...")]).await;
+    let (token, _, monitor) =
+        setup_incident_with_checks(&app, &[("eu-west", "x.sx."), ("us-east", ".x...")]).await;
     let get = async |query: &str| {
         app.get(&format!("/api/v1/monitors/{monitor}/results?{query}"), &token).await
     };
@@ -86,7 +94,8 @@ async fn results_are_filtered_by_outcome_and_time() {
         ("outcome=policy", &[]),
     ] {
         let page = get(query).await.assert_status(200).json();
-        let actual: Vec<String> = page["items"].as_array().unwrap().iter().map(region_and_slot).collect();
+        let actual: Vec<String> =
+            page["items"].as_array().unwrap().iter().map(region_and_slot).collect();
         assert_eq!(actual, expected, "{query}");
         assert!(page["next_cursor"].is_null(), "{query}");
     }
@@ -107,11 +116,15 @@ async fn evidence_compares_first_failure_with_healthy_region() {
     let (token, incident, _) = setup_incident_with_checks(&app, &checks).await;
     let path = format!("/api/v1/incidents/{incident}");
     let evidence = app.get(&format!("{path}/evidence"), &token).await.assert_status(200).json();
-    assert_eq!([region_and_slot(&evidence["failed"]), region_and_slot(&evidence["healthy"])], ["eu-west 2", "us-east 2"]);
+    assert_eq!(
+        [region_and_slot(&evidence["failed"]), region_and_slot(&evidence["healthy"])],
+        ["eu-west 2", "us-east 2"]
+    );
     let headers = &evidence["failed"]["details"]["http"]["headers"];
     assert_eq!(*headers, json!([{ "name": "retry-after", "value": "<b>120" }]));
 
-    let text = app.get(&format!("{path}/post-mortem"), &token).await.assert_status(200).text.clone();
+    let text =
+        app.get(&format!("{path}/post-mortem"), &token).await.assert_status(200).text.clone();
     for line in [
         "| What | Failed | Healthy |",
         "| Status | 503 | 200 |",
@@ -126,11 +139,13 @@ async fn evidence_compares_first_failure_with_healthy_region() {
 #[tokio::test]
 async fn evidence_uses_earlier_check_when_all_regions_fail() {
     let app = TestApp::new().await;
-    let (token, incident, _) = setup_incident_with_checks(&app, &[("eu-west", ".sxx."), ("us-east", ".sxx.")]).await;
+    let (token, incident, _) =
+        setup_incident_with_checks(&app, &[("eu-west", ".sxx."), ("us-east", ".sxx.")]).await;
     let path = format!("/api/v1/incidents/{incident}");
     let evidence = app.get(&format!("{path}/evidence"), &token).await.assert_status(200).json();
     assert_eq!((&evidence["failed"]["slot"], &evidence["healthy"]["slot"]), (&json!(2), &json!(0)));
-    let text = app.get(&format!("{path}/post-mortem"), &token).await.assert_status(200).text.clone();
+    let text =
+        app.get(&format!("{path}/post-mortem"), &token).await.assert_status(200).text.clone();
     assert!(text.contains("| What | Failed | Before the failure |"), "{text}");
 }
 

@@ -94,7 +94,10 @@ async fn unknown_filter_value_is_rejected() {
         (&format!("/api/v1/incidents?monitor={unknown_id}"), "monitor", "existing monitor"),
     ] {
         let response = app.get(path, &token).await.assert_status(422).assert_field_error(field);
-        assert!(response.text.contains(expected_text) && !response.text.contains("wset"), "{path} {response:?}");
+        assert!(
+            response.text.contains(expected_text) && !response.text.contains("wset"),
+            "{path} {response:?}"
+        );
     }
 
     for path in [

@@ -13,7 +13,8 @@ async fn enrolment_token_contains_connection_details_and_is_stored_hashed() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     let body = json!({ "region": "eu-west", "expires_in": "10m" });
-    let created = app.post("/api/v1/enrollment-tokens", &token, body).await.assert_status(201).json();
+    let created =
+        app.post("/api/v1/enrollment-tokens", &token, body).await.assert_status(201).json();
     let text = created["token"].as_str().unwrap();
     let parsed = EnrollmentToken::parse(text).unwrap();
     assert_eq!((parsed.region.as_str(), parsed.addresses.len()), ("eu-west", 1));
@@ -45,7 +46,9 @@ async fn idempotent_retry_returns_same_token_without_storing_plaintext() {
             .header("authorization", format!("Bearer {token}"))
             .header("content-type", "application/json")
             .header("idempotency-key", "once");
-        app.send(request.body(Body::from(r#"{"region":"eu-west"}"#)).unwrap()).await.assert_status(201)
+        app.send(request.body(Body::from(r#"{"region":"eu-west"}"#)).unwrap())
+            .await
+            .assert_status(201)
     };
     let first = send().await;
     let second = send().await;
@@ -78,9 +81,15 @@ async fn only_unused_region_can_be_retired_and_restored() {
     app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(204);
     app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(404);
     let body = json!({ "region": "eu-west" });
-    app.post("/api/v1/enrollment-tokens", &token, body).await.assert_status(422).assert_field_error("region");
+    app.post("/api/v1/enrollment-tokens", &token, body)
+        .await
+        .assert_status(422)
+        .assert_field_error("region");
     let monitor = json!({ "name": "m", "target": "https://example.com", "regions": ["eu-west"] });
-    app.post("/monitors", &token, monitor).await.assert_status(422).assert_field_error("regions[0]");
+    app.post("/monitors", &token, monitor)
+        .await
+        .assert_status(422)
+        .assert_field_error("regions[0]");
 
     let restored = app.post("/api/v1/regions", &token, json!({ "name": "eu-west" })).await;
     assert_eq!(restored.assert_status(201).json()["id"], region["id"]);

@@ -24,8 +24,14 @@ async fn group_response_includes_cause_and_members() {
         let path = format!("/api/v1/groups/{group}");
         let group_json = app.get(&path, &token).await.assert_status(200).json();
         assert_eq!(group_json["cause"], json!({ "kind": "host", "value": "edge.example.com" }));
-        assert_eq!((&group_json["state"], &group_json["lead"]), (&json!("open"), &json!(members[0])));
-        assert_eq!((&group_json["member_count"], &group_json["unresolved_count"]), (&json!(2), &json!(2)));
+        assert_eq!(
+            (&group_json["state"], &group_json["lead"]),
+            (&json!("open"), &json!(members[0]))
+        );
+        assert_eq!(
+            (&group_json["member_count"], &group_json["unresolved_count"]),
+            (&json!(2), &json!(2))
+        );
         let names: Vec<_> = group_json["members"]
             .as_array()
             .unwrap()
@@ -55,7 +61,10 @@ async fn group_response_includes_cause_and_members() {
         app.request(Method::DELETE, &monitor, &token, Value::Null).await.assert_status(204);
         let path = format!("/api/v1/groups/{group}");
         let group_json = app.get(&path, &token).await.assert_status(200).json();
-        assert_eq!((&group_json["member_count"], &group_json["unresolved_count"]), (&json!(2), &json!(1)));
+        assert_eq!(
+            (&group_json["member_count"], &group_json["unresolved_count"]),
+            (&json!(2), &json!(1))
+        );
         assert_eq!(group_json["members"][1]["state"], "resolved");
     })
     .await;
@@ -77,7 +86,8 @@ async fn groups_are_paginated_and_filtered_by_state() {
         tx.commit().await.unwrap();
 
         let list_groups = async |query: &str| {
-            let page = app.get(&format!("/api/v1/groups?{query}"), &token).await.assert_status(200).json();
+            let page =
+                app.get(&format!("/api/v1/groups?{query}"), &token).await.assert_status(200).json();
             let items = page["items"].as_array().unwrap().clone();
             let ids: Vec<GroupId> =
                 items.iter().map(|item| item["id"].as_str().unwrap().parse().unwrap()).collect();
@@ -88,8 +98,14 @@ async fn groups_are_paginated_and_filtered_by_state() {
         assert_eq!(list_groups("state=resolved").await.0, [group_ids[0]]);
         let (page, cursor) = list_groups("limit=2").await;
         assert_eq!(page, [group_ids[2], group_ids[1]]);
-        assert_eq!(list_groups(&format!("cursor={}", cursor.unwrap())).await, (vec![group_ids[0]], None));
-        app.get("/api/v1/groups?state=closed", &token).await.assert_status(422).assert_field_error("state");
+        assert_eq!(
+            list_groups(&format!("cursor={}", cursor.unwrap())).await,
+            (vec![group_ids[0]], None)
+        );
+        app.get("/api/v1/groups?state=closed", &token)
+            .await
+            .assert_status(422)
+            .assert_field_error("state");
 
         let (_, other_token) = app.create_organisation().await;
         let other_groups = app.get("/api/v1/groups", &other_token).await.assert_status(200).json();

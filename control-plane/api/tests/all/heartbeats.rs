@@ -14,7 +14,8 @@ const JOB_TARGET: &str = "pg_dump on db-1";
 
 /// Creates a heartbeat monitor and returns its API path and ping path.
 pub(super) async fn create_heartbeat_monitor(app: &TestApp, owner: &str) -> (String, String) {
-    let job = json!({ "name": "backup", "kind": "heartbeat", "target": JOB_TARGET, "interval": "1h" });
+    let job =
+        json!({ "name": "backup", "kind": "heartbeat", "target": JOB_TARGET, "interval": "1h" });
     let created = app.post("/api/v1/monitors", owner, job).await.assert_status(201).json();
     assert_eq!(created["warnings"], Value::Null, "it needs no agent");
     let monitor = format!("/api/v1/monitors/{}", created["id"].as_str().unwrap());
@@ -35,7 +36,8 @@ async fn pings_update_monitor_state_and_incidents() {
     let (monitor, ping) = create_heartbeat_monitor(&app, &owner).await;
     let incidents = async || app.get("/api/v1/incidents", &owner).await.json()["items"].clone();
     let current_state = async || {
-        let regions = app.get(&format!("{monitor}/regions"), &owner).await.assert_status(200).json();
+        let regions =
+            app.get(&format!("{monitor}/regions"), &owner).await.assert_status(200).json();
         let item = &regions["items"][0];
         (regions["verdict"].clone(), item["reason"].clone(), item["message"].clone())
     };
@@ -50,24 +52,33 @@ async fn pings_update_monitor_state_and_incidents() {
     let summary = "backup is down: ended with exit code 3";
     assert_eq!(incidents().await[0]["summary"], summary);
 
-    let heartbeat = app.get(&format!("{monitor}/heartbeat"), &owner).await.assert_status(200).json();
+    let heartbeat =
+        app.get(&format!("{monitor}/heartbeat"), &owner).await.assert_status(200).json();
     let reports = heartbeat["reports"].as_array().unwrap();
     let kinds: Vec<&str> = reports.iter().map(|entry| entry["kind"].as_str().unwrap()).collect();
     assert_eq!(kinds, ["failure", "start", "success"]);
     let stored_log = reports[0]["log"].as_str().unwrap();
-    assert!(stored_log.len() <= 4_096 && stored_log.ends_with("é<b>disk full</b> "), "{stored_log}");
+    assert!(
+        stored_log.len() <= 4_096 && stored_log.ends_with("é<b>disk full</b> "),
+        "{stored_log}"
+    );
 
     assert_eq!(send_ping(&app, &format!("{ping}/0"), "").await, 200);
     assert_eq!(current_state().await.0, "up");
     assert_ne!(incidents().await[0]["resolved_at"], Value::Null);
 
-    let explanation = app.get(&format!("{monitor}/explain"), &owner).await.assert_status(200).json();
+    let explanation =
+        app.get(&format!("{monitor}/explain"), &owner).await.assert_status(200).json();
     let summary =
         "No notification: no incident of backup was open. Its page lists what the job reported.";
-    assert_eq!((&explanation["source"], &explanation["summary"]), (&json!("forgotten"), &json!(summary)));
+    assert_eq!(
+        (&explanation["source"], &explanation["summary"]),
+        (&json!("forgotten"), &json!(summary))
+    );
 
     let viewer = app.create_member_token(organisation, Role::Viewer).await;
-    let viewer_response = app.get(&format!("{monitor}/heartbeat"), &viewer).await.assert_status(200).json();
+    let viewer_response =
+        app.get(&format!("{monitor}/heartbeat"), &viewer).await.assert_status(200).json();
     assert_eq!(viewer_response["url"], Value::Null, "who knows it can report for the job");
 }
 
@@ -85,7 +96,10 @@ async fn invalid_pings_and_heartbeat_settings_are_rejected() {
         (json!({ "warn_after": "1h" }), "heartbeat.warn_after"),
     ] {
         let job = json!({ "name": "b", "kind": "heartbeat", "target": JOB_TARGET, "heartbeat": settings });
-        app.post("/api/v1/monitors", &owner, job).await.assert_status(422).assert_field_error(field);
+        app.post("/api/v1/monitors", &owner, job)
+            .await
+            .assert_status(422)
+            .assert_field_error(field);
     }
     app.request(Method::DELETE, &monitor, &owner, Value::Null).await.assert_status(204);
     assert_eq!(send_ping(&app, &ping, "").await, 404);

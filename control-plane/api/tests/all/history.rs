@@ -41,8 +41,11 @@ async fn uptime_is_time_weighted_and_excludes_maintenance() {
     let verdicts = [(10 * DAY, "up"), (5 * HOUR, "down"), (4 * HOUR, "up")];
     let now = set_verdict_history(&app, organisation, &id, &verdicts).await;
     let time_ago = |ago: TimeDelta| (now - ago).to_string();
-    let path =
-        format!("/api/v1/history?monitor={id}&from={}&to={}", time_ago(8 * HOUR), time_ago(TimeDelta::ZERO));
+    let path = format!(
+        "/api/v1/history?monitor={id}&from={}&to={}",
+        time_ago(8 * HOUR),
+        time_ago(TimeDelta::ZERO)
+    );
     let history = app.get(&path, &token).await.assert_status(200).json();
     let item = &history["items"][0];
     assert_eq!(item["monitor"], json!(id));
@@ -73,7 +76,10 @@ async fn history_validates_parameters_and_isolates_organisations() {
     let (_, id) = insert_open_incident(&app, organisation, "checkout").await;
     let (_, other_token) = app.create_organisation().await;
     let path = format!("/api/v1/history?monitor={id}");
-    assert_eq!(app.get(&path, &other_token).await.assert_status(200).json(), json!({ "items": [] }));
+    assert_eq!(
+        app.get(&path, &other_token).await.assert_status(200).json(),
+        json!({ "items": [] })
+    );
     let too_many_ids = vec![id.as_str(); 101].join(",");
     for (query, field) in [
         (String::new(), "monitor"),
@@ -82,7 +88,10 @@ async fn history_validates_parameters_and_isolates_organisations() {
         (format!("monitor={id}&days=401"), "days"),
         (format!("monitor={id}&from=2020-01-02&to=2020-01-01"), "from"),
     ] {
-        app.get(&format!("/api/v1/history?{query}"), &token).await.assert_status(422).assert_field_error(field);
+        app.get(&format!("/api/v1/history?{query}"), &token)
+            .await
+            .assert_status(422)
+            .assert_field_error(field);
     }
 }
 
@@ -94,7 +103,10 @@ async fn series_has_one_point_per_step() {
     let range_query = "from=2026-01-31T12:00Z&to=2026-01-31T13:00Z&points=60";
     let path = format!("/api/v1/monitors/{id}/series?{range_query}");
     let series = app.get(&path, &token).await.assert_status(200).json();
-    assert_eq!((&series["step"], &series["from"]), (&json!("1m"), &json!("2026-01-31T12:00:00.000Z")));
+    assert_eq!(
+        (&series["step"], &series["from"]),
+        (&json!("1m"), &json!("2026-01-31T12:00:00.000Z"))
+    );
     let regions = series["regions"].as_array().unwrap();
     assert_eq!(regions.len(), 2);
     let points = regions[0]["points"].as_array().unwrap();
@@ -103,7 +115,8 @@ async fn series_has_one_point_per_step() {
     assert_eq!(checks, 3);
     assert_eq!(points[3]["state"], "unknown");
 
-    let long_range_path = format!("/api/v1/monitors/{id}/series?from=2026-01-01&to=2026-03-01&region=eu-west");
+    let long_range_path =
+        format!("/api/v1/monitors/{id}/series?from=2026-01-01&to=2026-03-01&region=eu-west");
     let series = app.get(&long_range_path, &token).await.assert_status(200).json();
     assert_eq!((&series["step"], series["regions"].as_array().unwrap().len()), (&json!("6h"), 1));
 
@@ -133,22 +146,29 @@ async fn incident_timeline_shows_state_per_region() {
     let path = format!("/api/v1/incidents/{incident}/lanes");
     let timeline = app.get(&path, &token).await.assert_status(200).json();
     let regions = timeline["regions"].as_array().unwrap();
-    let names: Vec<&str> = regions.iter().map(|region| region["region"].as_str().unwrap()).collect();
+    let names: Vec<&str> =
+        regions.iter().map(|region| region["region"].as_str().unwrap()).collect();
     assert_eq!(names, ["eu-west", "us-east"]);
     let states: Vec<&Value> =
         regions[0]["spans"].as_array().unwrap().iter().map(|span| &span["state"]).collect();
     assert_eq!(states, ["unknown", "down", "unknown"]);
     assert_eq!(timeline["marks"][0]["kind"], "quorum");
-    app.get(&format!("/api/v1/incidents/{}/lanes", Uuid::from_u128(1)), &token).await.assert_status(404);
+    app.get(&format!("/api/v1/incidents/{}/lanes", Uuid::from_u128(1)), &token)
+        .await
+        .assert_status(404);
 }
 
 #[tokio::test]
 async fn capacity_reports_database_size_and_retention_forecast() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let capacity = app.get("/api/v1/capacity?results_days=365", &token).await.assert_status(200).json();
+    let capacity =
+        app.get("/api/v1/capacity?results_days=365", &token).await.assert_status(200).json();
     assert!(capacity["database_bytes"].as_i64().unwrap() > 0);
     let days = |field: &str| capacity[field]["results_days"].as_i64().unwrap();
     assert_eq!((days("retention"), days("asked")), (90, 365));
-    app.get("/api/v1/capacity?uptime_days=0", &token).await.assert_status(422).assert_field_error("uptime_days");
+    app.get("/api/v1/capacity?uptime_days=0", &token)
+        .await
+        .assert_status(422)
+        .assert_field_error("uptime_days");
 }

@@ -31,7 +31,11 @@ fn suppression_body(text_field: &str, starts_at: Option<Timestamp>, ends_at: Tim
 }
 
 /// Returns the name or comment of each suppression that the correlator considers active at `time`.
-async fn active_suppressions(app: &TestApp, organisation: OrganisationId, time: Timestamp) -> Vec<String> {
+async fn active_suppressions(
+    app: &TestApp,
+    organisation: OrganisationId,
+    time: Timestamp,
+) -> Vec<String> {
     let mut tx = app.shared.store.read().await.unwrap();
     let rows = suppressions::list_active(&mut tx, organisation, time).await.unwrap();
     rows.into_iter().map(|suppression| suppression.text).collect()
@@ -48,22 +52,36 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
             let response = app.post(path, &token, body).await.assert_status(201);
             assert_eq!(response.headers["etag"], "\"1\"");
             let created = response.json();
-            assert_eq!((&created["state"], &created[text_field]), (&json!("active"), &json!("the move")));
+            assert_eq!(
+                (&created["state"], &created[text_field]),
+                (&json!("active"), &json!("the move"))
+            );
             let item_path = format!("{path}/{}", created["id"].as_str().unwrap());
             assert_eq!(app.get(&item_path, &token).await.assert_status(200).json(), created);
             assert_eq!(
-                active_suppressions(&app, organisation, now + HOUR - TimeDelta::from_millis(1)).await,
+                active_suppressions(&app, organisation, now + HOUR - TimeDelta::from_millis(1))
+                    .await,
                 ["the move"]
             );
-            assert!(active_suppressions(&app, organisation, now + HOUR).await.is_empty(), "its end");
+            assert!(
+                active_suppressions(&app, organisation, now + HOUR).await.is_empty(),
+                "its end"
+            );
 
-            let extension = json!({ "ends_at": timestamp_json(now + 2 * HOUR), text_field: "it takes longer" });
-            let extended = app.request(Method::PATCH, &item_path, &token, extension).await.assert_status(200);
+            let extension =
+                json!({ "ends_at": timestamp_json(now + 2 * HOUR), text_field: "it takes longer" });
+            let extended =
+                app.request(Method::PATCH, &item_path, &token, extension).await.assert_status(200);
             assert_eq!(extended.headers["etag"], "\"2\"");
-            assert_eq!(active_suppressions(&app, organisation, now + HOUR).await, ["it takes longer"]);
+            assert_eq!(
+                active_suppressions(&app, organisation, now + HOUR).await,
+                ["it takes longer"]
+            );
 
             for _ in 0..2 {
-                app.request(Method::DELETE, &item_path, &token, Value::Null).await.assert_status(204);
+                app.request(Method::DELETE, &item_path, &token, Value::Null)
+                    .await
+                    .assert_status(204);
             }
             let expired = app.get(&item_path, &token).await.assert_status(200).json();
             assert_eq!((&expired["state"], &expired["revision"]), (&json!("expired"), &json!(3)));
@@ -75,7 +93,9 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
             let started_at: ApiTimestamp = expired["starts_at"].as_str().unwrap().parse().unwrap();
             if ended_at > Timestamp::from(started_at) {
                 assert_eq!(
-                    active_suppressions(&app, organisation, ended_at - TimeDelta::MILLISECOND).await.len(),
+                    active_suppressions(&app, organisation, ended_at - TimeDelta::MILLISECOND)
+                        .await
+                        .len(),
                     1,
                     "the past stays"
                 );
@@ -101,7 +121,8 @@ async fn suppressions_are_listed_newest_first_with_active_filter() {
                 ids.push(created["id"].as_str().unwrap().to_owned());
             }
             let list_ids = async |query: &str| {
-                let page = app.get(&format!("{path}?{query}"), &token).await.assert_status(200).json();
+                let page =
+                    app.get(&format!("{path}?{query}"), &token).await.assert_status(200).json();
                 let items = page["items"].as_array().unwrap().clone();
                 let ids = items.iter().map(|item| item["id"].as_str().unwrap().to_owned());
                 (ids.collect::<Vec<_>>(), page["next_cursor"].as_str().map(str::to_owned))
@@ -116,9 +137,13 @@ async fn suppressions_are_listed_newest_first_with_active_filter() {
             let (page, cursor) = list_ids("active=true&limit=1").await;
             assert_eq!(page, [third.as_str()]);
             let cursor = cursor.unwrap();
-            let (second_page, cursor) = list_ids(&format!("active=true&limit=1&cursor={cursor}")).await;
+            let (second_page, cursor) =
+                list_ids(&format!("active=true&limit=1&cursor={cursor}")).await;
             assert_eq!((second_page, cursor), (vec![first.clone()], None));
-            app.get(&format!("{path}?active=maybe"), &token).await.assert_status(422).assert_field_error("active");
+            app.get(&format!("{path}?active=maybe"), &token)
+                .await
+                .assert_status(422)
+                .assert_field_error("active");
 
             let pending = format!("{path}/{pending}");
             app.request(Method::DELETE, &pending, &token, Value::Null).await.assert_status(204);
@@ -164,7 +189,10 @@ async fn invalid_suppressions_are_rejected_and_not_stored() {
         assert!(message.starts_with("must be a time such as"), "{message}");
         assert_eq!(app.get(path, &token).await.json()["items"], json!([]));
 
-        let created = app.post(path, &token, suppression_body(text_field, None, now + HOUR)).await.assert_status(201);
+        let created = app
+            .post(path, &token, suppression_body(text_field, None, now + HOUR))
+            .await
+            .assert_status(201);
         let item_path = format!("{path}/{}", created.json()["id"].as_str().unwrap());
         for (field, body) in [
             ("ends_at", json!({ "ends_at": timestamp_json(Timestamp::from_millis(1)) })),
@@ -172,7 +200,10 @@ async fn invalid_suppressions_are_rejected_and_not_stored() {
             ("matchers", json!({ "matchers": { "monitors": ["*"] } })),
             ("starts_at", json!({ "starts_at": timestamp_json(now) })),
         ] {
-            app.request(Method::PATCH, &item_path, &token, body).await.assert_status(422).assert_field_error(field);
+            app.request(Method::PATCH, &item_path, &token, body)
+                .await
+                .assert_status(422)
+                .assert_field_error(field);
         }
     }
 }
@@ -184,11 +215,17 @@ async fn route_test_reports_active_suppression() {
     let monitor = json!({ "name": "shop", "target": "https://example.com/" });
     app.post("/api/v1/monitors", &token, monitor).await.assert_status(201);
     let now = now(&app).await;
-    for (path, text_field, hours) in [(SUPPRESSION_KINDS[0].0, SUPPRESSION_KINDS[0].1, 1), (SUPPRESSION_KINDS[1].0, SUPPRESSION_KINDS[1].1, 2)] {
-        app.post(path, &token, suppression_body(text_field, None, now + hours * HOUR)).await.assert_status(201);
+    for (path, text_field, hours) in [
+        (SUPPRESSION_KINDS[0].0, SUPPRESSION_KINDS[0].1, 1),
+        (SUPPRESSION_KINDS[1].0, SUPPRESSION_KINDS[1].1, 2),
+    ] {
+        app.post(path, &token, suppression_body(text_field, None, now + hours * HOUR))
+            .await
+            .assert_status(201);
     }
 
-    let suppressed = app.post("/api/v1/routes/test", &token, json!({ "monitor": "shop" })).await.json();
+    let suppressed =
+        app.post("/api/v1/routes/test", &token, json!({ "monitor": "shop" })).await.json();
     assert_eq!(
         (&suppressed["hold"]["kind"], &suppressed["hold"]["name"]),
         (&json!("maintenance"), &json!("the move"))
@@ -215,7 +252,10 @@ async fn suppression_response_lists_unknown_monitors() {
             assert_eq!(created["unknown_monitors"], unknown);
             let item_path = format!("{path}/{}", created["id"].as_str().unwrap());
             let before = app.get(&item_path, &token).await.assert_status(200);
-            let resubmitted = app.request(Method::PATCH, &item_path, &token, before.json()).await.assert_status(200);
+            let resubmitted = app
+                .request(Method::PATCH, &item_path, &token, before.json())
+                .await
+                .assert_status(200);
             assert_eq!(resubmitted.json(), created, "nothing changed");
             let page = app.get(path, &token).await.assert_status(200).json();
             assert_eq!(page["items"][0]["unknown_monitors"], unknown);
@@ -223,13 +263,17 @@ async fn suppression_response_lists_unknown_monitors() {
             app.post("/api/v1/monitors", &token, monitor(&future_monitor)).await.assert_status(201);
             let after = app.get(&item_path, &token).await.assert_status(200);
             assert_eq!(after.json()["unknown_monitors"], json!(["shpo"]));
-            assert_ne!(after.headers["etag"], before.headers["etag"], "clients keep answers by tag");
+            assert_ne!(
+                after.headers["etag"], before.headers["etag"],
+                "clients keep answers by tag"
+            );
             let request = Request::patch(&item_path)
                 .header("authorization", format!("Bearer {token}"))
                 .header("content-type", "application/json")
                 .header("if-match", &before.headers["etag"]);
             let patch_body = json!({ text_field: "b" }).to_string();
-            let changed = app.send(request.body(Body::from(patch_body)).unwrap()).await.assert_status(200);
+            let changed =
+                app.send(request.body(Body::from(patch_body)).unwrap()).await.assert_status(200);
             assert_eq!(changed.headers["etag"], "\"2\"");
         }
     })

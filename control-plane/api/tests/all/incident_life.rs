@@ -15,7 +15,8 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 async fn list_incident_ids(app: &TestApp, token: &str, query: &str) -> Vec<String> {
-    let page = app.get(&format!("/api/v1/incidents?{query}"), token).await.assert_status(200).json();
+    let page =
+        app.get(&format!("/api/v1/incidents?{query}"), token).await.assert_status(200).json();
     let items = page["items"].as_array().unwrap().clone();
     items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect()
 }
@@ -85,7 +86,10 @@ async fn comment_creation_is_idempotent_and_validates_text() {
     }
 
     for text in [json!(""), json!(" \n "), json!("a\u{7}"), json!("x".repeat(4_001)), json!(5)] {
-        app.post(&path, &owner, json!({ "text": text })).await.assert_status(422).assert_field_error("text");
+        app.post(&path, &owner, json!({ "text": text }))
+            .await
+            .assert_status(422)
+            .assert_field_error("text");
     }
     app.post(&path, &owner, json!({})).await.assert_status(422).assert_field_error("text");
     app.post(&path, &owner, json!({ "text": "ä".repeat(4_000) })).await.assert_status(201);
@@ -110,7 +114,8 @@ async fn incidents_are_filtered_by_attributes_and_time() {
         for query in
             ["scope=global", "severity=critical", "subject=monitor", "state=open&scope=global"]
         {
-            let expected = if query.contains("open") { vec![open_id.clone()] } else { all_ids.to_vec() };
+            let expected =
+                if query.contains("open") { vec![open_id.clone()] } else { all_ids.to_vec() };
             assert_eq!(list_incident_ids(&app, &owner, query).await, expected, "{query}");
         }
         for query in
@@ -123,11 +128,21 @@ async fn incidents_are_filtered_by_attributes_and_time() {
 
         // `since` also matches incidents that started earlier but were still open at that time.
         assert_eq!(
-            list_incident_ids(&app, &owner, &format!("since={}", format_timestamp(now + TimeDelta::from_mins(1)))).await,
+            list_incident_ids(
+                &app,
+                &owner,
+                &format!("since={}", format_timestamp(now + TimeDelta::from_mins(1)))
+            )
+            .await,
             [open_id.as_str()]
         );
         assert_eq!(
-            list_incident_ids(&app, &owner, &format!("since={}", format_timestamp(now - TimeDelta::from_mins(1)))).await,
+            list_incident_ids(
+                &app,
+                &owner,
+                &format!("since={}", format_timestamp(now - TimeDelta::from_mins(1)))
+            )
+            .await,
             all_ids
         );
         assert!(
@@ -152,7 +167,12 @@ async fn incidents_are_filtered_by_attributes_and_time() {
 }
 
 /// Creates a channel and queues the incident's opening notification for it.
-async fn queue_notification(app: &TestApp, owner: &str, organisation_id: OrganisationId, incident: &str) {
+async fn queue_notification(
+    app: &TestApp,
+    owner: &str,
+    organisation_id: OrganisationId,
+    incident: &str,
+) {
     let webhook =
         json!({ "name": "on-call", "kind": "webhook", "config": { "url": "https://a.example/" } });
     let channel = app.post("/api/v1/channels", owner, webhook).await.assert_status(201).json();

@@ -49,8 +49,15 @@ async fn acknowledgement_is_idempotent_and_records_first_user() {
 
     let other_token = app.create_member_token(organisation, Role::Editor).await;
     let acknowledged_by = app.get(&path, &token).await.json()["acknowledged_by"].clone();
-    let repeated = app.post(&format!("{path}/acknowledge"), &other_token, Value::Null).await.assert_status(200);
-    assert_eq!(repeated.json()["acknowledged_by"], acknowledged_by, "it stays with who said so first");
+    let repeated = app
+        .post(&format!("{path}/acknowledge"), &other_token, Value::Null)
+        .await
+        .assert_status(200);
+    assert_eq!(
+        repeated.json()["acknowledged_by"],
+        acknowledged_by,
+        "it stays with who said so first"
+    );
 
     let timeline = app.get(&format!("{path}/timeline"), &token).await.assert_status(200).json();
     let kinds: Vec<_> = timeline["items"]
@@ -84,7 +91,8 @@ async fn incidents_are_filtered_and_paginated_newest_first() {
     app.request(Method::DELETE, &monitor, &token, Value::Null).await.assert_status(204);
 
     let list_ids = async |query: &str| {
-        let page = app.get(&format!("/api/v1/incidents?{query}"), &token).await.assert_status(200).json();
+        let page =
+            app.get(&format!("/api/v1/incidents?{query}"), &token).await.assert_status(200).json();
         let items = page["items"].as_array().unwrap().clone();
         items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
@@ -94,7 +102,10 @@ async fn incidents_are_filtered_and_paginated_newest_first() {
     assert_eq!(list_ids("state=resolved").await, [resolved.0.as_str()]);
     assert_eq!(list_ids("state=unresolved").await, [&acknowledged.0, &open.0].map(String::as_str));
     assert_eq!(list_ids(&format!("monitor={}", open.1)).await, [open.0.as_str()]);
-    app.get("/api/v1/incidents?state=closed", &token).await.assert_status(422).assert_field_error("state");
+    app.get("/api/v1/incidents?state=closed", &token)
+        .await
+        .assert_status(422)
+        .assert_field_error("state");
 
     let first_page = app.get("/api/v1/incidents?limit=2", &token).await.assert_status(200).json();
     let cursor = first_page["next_cursor"].as_str().unwrap();
@@ -111,7 +122,8 @@ async fn deleting_or_disabling_monitor_resolves_incident() {
         (Method::PATCH, json!({ "enabled": false }), "was disabled"),
     ];
     for (index, (method, body, reason)) in changes.into_iter().enumerate() {
-        let (incident, monitor) = insert_open_incident(&app, organisation, &format!("m{index}")).await;
+        let (incident, monitor) =
+            insert_open_incident(&app, organisation, &format!("m{index}")).await;
         let path = format!("/monitors/{monitor}");
         let response = app.request(method.clone(), &path, &token, body).await;
         assert!(response.status.is_success(), "{response:?}");
@@ -127,7 +139,9 @@ async fn deleting_or_disabling_monitor_resolves_incident() {
     // Other monitor changes leave the incident open.
     let (incident, monitor) = insert_open_incident(&app, organisation, "m9").await;
     let patch = json!({ "interval": "30s", "regions": ["us-east"] });
-    app.request(Method::PATCH, &format!("/monitors/{monitor}"), &token, patch).await.assert_status(200);
+    app.request(Method::PATCH, &format!("/monitors/{monitor}"), &token, patch)
+        .await
+        .assert_status(200);
     let path = format!("/api/v1/incidents/{incident}");
     assert_eq!(app.get(&path, &token).await.json()["state"], "open");
 }

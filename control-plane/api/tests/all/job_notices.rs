@@ -21,7 +21,8 @@ async fn failed_jobs_notify_separately_with_last_output() {
             let job = json!({ "name": name, "kind": "heartbeat", "target": "nightly run" });
             let created = app.post("/api/v1/monitors", &owner, job).await.assert_status(201).json();
             let id = created["id"].as_str().unwrap();
-            let heartbeat = app.get(&format!("/api/v1/monitors/{id}/heartbeat"), &owner).await.json();
+            let heartbeat =
+                app.get(&format!("/api/v1/monitors/{id}/heartbeat"), &owner).await.json();
             let url = heartbeat["url"].as_str().unwrap();
             let ping = &url[url.find("/ping/").unwrap()..];
             assert_eq!(send_ping(&app, ping, "all done").await, 200);
@@ -36,8 +37,9 @@ async fn failed_jobs_notify_separately_with_last_output() {
         let mut tx = app.shared.store.begin().await.unwrap();
         let rows = tx.fetch_all("SELECT notice FROM deliveries", params![]).await.unwrap();
         let notices = rows.iter().map(|row| row.json::<Notice>("notice").unwrap());
-        let mut sent: Vec<_> =
-            notices.map(|notice| (notice.subject.name, notice.output, notice.group.is_some())).collect();
+        let mut sent: Vec<_> = notices
+            .map(|notice| (notice.subject.name, notice.output, notice.group.is_some()))
+            .collect();
         sent.sort();
         let backup = ("backup".to_owned(), Some("disk full".to_owned()), false);
         assert_eq!(sent, [backup, ("invoices".to_owned(), None, false)]);

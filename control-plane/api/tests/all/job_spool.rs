@@ -1,7 +1,7 @@
 //! Tests that heartbeat pings are spooled rather than blocked while a bulk request holds SQLite's
 //! write lock.
 
-use super::heartbeats::{send_ping, create_heartbeat_monitor};
+use super::heartbeats::{create_heartbeat_monitor, send_ping};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::job_reports;
 use hyperverge_control_store::{BulkWrites, params};
@@ -68,7 +68,8 @@ async fn pings_during_bulk_write_are_accepted_in_order() {
 async fn on_time_ping_delayed_in_spool_opens_no_incident() {
     let fixture = HeartbeatFixture::new().await;
     assert_eq!(fixture.ping("0").await, 200);
-    let (_bulk_permit, mut tx) = fixture.bulk_writes.begin(&fixture.app.shared.store).await.unwrap();
+    let (_bulk_permit, mut tx) =
+        fixture.bulk_writes.begin(&fixture.app.shared.store).await.unwrap();
     assert_eq!(fixture.ping("0").await, 200);
 
     // Simulate a bulk request that lasted 50 minutes and started 50 minutes after the previous

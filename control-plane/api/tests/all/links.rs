@@ -9,7 +9,7 @@ use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{Notice, NoticeKind, NoticeSubject};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::action_links;
-use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 use hyperverge_test_fixtures::seed::insert_open_incident;
 use serde_json::json;
 
@@ -69,7 +69,8 @@ async fn submit_form(app: &TestApp, path: &str, form: &str) -> TestResponse {
 async fn action_links_acknowledge_and_silence_without_login() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
-    let created = app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
+    let created =
+        app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
     let channel = created["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = insert_open_incident(&app, organisation, "shop").await;
     let now = hyperverge_control_base::clock::wall();
@@ -86,7 +87,11 @@ async fn action_links_acknowledge_and_silence_without_login() {
 
     let name_param = "name=%3Cb%3EAnn%3C%2Fb%3E";
     assert!(
-        submit_form(&app, silence, &format!("{name_param}&hours=4")).await.assert_status(200).text.contains("4 hours")
+        submit_form(&app, silence, &format!("{name_param}&hours=4"))
+            .await
+            .assert_status(200)
+            .text
+            .contains("4 hours")
     );
     let silences = app.get("/api/v1/silences", &owner).await.json();
     assert_eq!(silences["items"][0]["matchers"]["monitors"], json!(["shop"]));
@@ -106,7 +111,8 @@ async fn action_links_acknowledge_and_silence_without_login() {
 async fn expired_or_forged_link_has_no_effect() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
-    let created = app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
+    let created =
+        app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
     let channel = created["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = insert_open_incident(&app, organisation, "shop").await;
     let four_days_ago = hyperverge_control_base::clock::wall() - TimeDelta::from_days(4);

@@ -4,7 +4,9 @@
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{params, suppressions};
-use hyperverge_test_fixtures::editor::{EditorClient, HOUR, id_from_path, status_page_json, timestamp_json};
+use hyperverge_test_fixtures::editor::{
+    EditorClient, HOUR, id_from_path, status_page_json, timestamp_json,
+};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
@@ -33,7 +35,10 @@ async fn backdate_with_outage(editor: &EditorClient) -> Timestamp {
 async fn maintenance_and_downtime(editor: &EditorClient, monitor: &str, now: Timestamp) -> Value {
     let from = now - 3 * HOUR / 2;
     let to = now - HOUR / 2;
-    let path = format!("/api/v1/history?monitor={}&from={from}&to={to}", id_from_path::<MonitorId>(monitor));
+    let path = format!(
+        "/api/v1/history?monitor={}&from={from}&to={to}",
+        id_from_path::<MonitorId>(monitor)
+    );
     let time = editor.get(&path).await["items"][0]["time"].clone();
     json!([time["maintenance"], time["down"]])
 }
@@ -48,13 +53,23 @@ async fn past_uptime_is_unaffected_by_later_edits() {
         let matched_by_label = editor.create_monitor("racked", spec).await;
         let matched_by_name = editor.create_monitor("named", json!({})).await;
         let unmatched = editor.create_monitor("other", json!({})).await;
-        let label_window = editor.create_maintenance_window(json!({ "labels": { "rack": "b4" } })).await;
+        let label_window =
+            editor.create_maintenance_window(json!({ "labels": { "rack": "b4" } })).await;
         let name_window = editor.create_maintenance_window(json!({ "monitors": ["named"] })).await;
         let now = backdate_with_outage(&editor).await;
         let assert_history_unchanged = async || {
-            assert_eq!(maintenance_and_downtime(&editor, &matched_by_label, now).await, json!([3_600.0, 0.0]));
-            assert_eq!(maintenance_and_downtime(&editor, &matched_by_name, now).await, json!([3_600.0, 0.0]));
-            assert_eq!(maintenance_and_downtime(&editor, &unmatched, now).await, json!([0.0, 3_600.0]));
+            assert_eq!(
+                maintenance_and_downtime(&editor, &matched_by_label, now).await,
+                json!([3_600.0, 0.0])
+            );
+            assert_eq!(
+                maintenance_and_downtime(&editor, &matched_by_name, now).await,
+                json!([3_600.0, 0.0])
+            );
+            assert_eq!(
+                maintenance_and_downtime(&editor, &unmatched, now).await,
+                json!([0.0, 3_600.0])
+            );
         };
         assert_history_unchanged().await;
 
@@ -102,12 +117,16 @@ async fn silence_follows_monitor_across_rename() {
         let organisation = editor.organisation;
         let range = now - HOUR..now + HOUR / 2;
         let mut tx = store.read().await.unwrap();
-        let covered = suppressed_periods(&mut tx, organisation, id_from_path(&monitor), &range).await;
+        let covered =
+            suppressed_periods(&mut tx, organisation, id_from_path(&monitor), &range).await;
         assert_eq!(covered.unwrap(), std::slice::from_ref(&range));
         let after_rename = tx.now().await.unwrap()..range.end;
-        let covered = suppressed_periods(&mut tx, organisation, id_from_path(&new_monitor), &after_rename).await;
+        let covered =
+            suppressed_periods(&mut tx, organisation, id_from_path(&new_monitor), &after_rename)
+                .await;
         assert_eq!(covered.unwrap(), []);
-        let active_before_rename = suppressions::list_historical(&mut tx, organisation, range.start).await.unwrap();
+        let active_before_rename =
+            suppressions::list_historical(&mut tx, organisation, range.start).await.unwrap();
         assert_eq!(active_before_rename[0].matchers.monitors, ["old"]);
     })
     .await;
@@ -151,6 +170,7 @@ async fn suppressed_periods(
     monitor: MonitorId,
     range: &std::ops::Range<Timestamp>,
 ) -> Result<Vec<std::ops::Range<Timestamp>>, hyperverge_control_store::StoreError> {
-    let mut periods = suppressions::suppressed_periods(tx, organisation, vec![monitor], range).await?;
+    let mut periods =
+        suppressions::suppressed_periods(tx, organisation, vec![monitor], range).await?;
     Ok(periods.remove(&monitor).unwrap_or_default())
 }

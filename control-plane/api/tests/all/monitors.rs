@@ -36,14 +36,16 @@ async fn monitor_requires_only_name_and_target() {
     let fetched = app.get(&format!("/api/v1/monitors/{id}"), &token).await.assert_status(200);
     assert_eq!(fetched.json(), created);
     assert_eq!(fetched.headers["etag"], "\"1\"");
-    let duplicate = app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(409);
+    let duplicate =
+        app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(409);
     duplicate.assert_field_error("name");
 }
 
 #[tokio::test]
 async fn patch_updates_given_fields_and_null_restores_defaults() {
     let (app, token) = app_with_region("eu-west").await;
-    let created = app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201).json();
+    let created =
+        app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let patch = json!({ "interval": "30s", "regions": ["eu-west"], "expect": { "body": "ok" } });
     let response = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200);
@@ -57,14 +59,23 @@ async fn patch_updates_given_fields_and_null_restores_defaults() {
     );
 
     let patch = json!({ "interval": null });
-    let changed = app.request(Method::PATCH, &path, &token, patch.clone()).await.assert_status(200).json();
+    let changed =
+        app.request(Method::PATCH, &path, &token, patch.clone()).await.assert_status(200).json();
     assert_eq!((&changed["interval"], &changed["revision"]), (&json!("1m"), &json!(3)));
-    let unchanged = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
+    let unchanged =
+        app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
     assert_eq!(unchanged["revision"], 3, "what changes nothing makes no revision");
 
     let patch = json!({ "timeout": "2h" });
-    app.request(Method::PATCH, &path, &token, patch).await.assert_status(422).assert_field_error("timeout");
-    let replaced = app.request(Method::PUT, &path, &token, monitor_body("other")).await.assert_status(200).json();
+    app.request(Method::PATCH, &path, &token, patch)
+        .await
+        .assert_status(422)
+        .assert_field_error("timeout");
+    let replaced = app
+        .request(Method::PUT, &path, &token, monitor_body("other"))
+        .await
+        .assert_status(200)
+        .json();
     assert_eq!((&replaced["name"], &replaced["regions"]), (&json!("other"), &json!(["*"])));
 }
 
@@ -72,7 +83,8 @@ async fn patch_updates_given_fields_and_null_restores_defaults() {
 async fn mismatched_tls_key_and_invalid_assertions_are_rejected() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let generate_cert = || rcgen::generate_simple_self_signed(vec!["probe.test".to_owned()]).unwrap();
+    let generate_cert =
+        || rcgen::generate_simple_self_signed(vec!["probe.test".to_owned()]).unwrap();
     let client_cert = generate_cert();
     let other_cert = generate_cert();
     let certificate = client_cert.cert.pem();
@@ -85,26 +97,40 @@ async fn mismatched_tls_key_and_invalid_assertions_are_rejected() {
         monitor_with(json!({ "tls": { "certificate": certificate, "key": key.serialize_pem() } }))
     };
 
-    let response = app.post("/monitors", &token, with_tls_key(&other_cert.signing_key)).await.assert_status(422);
+    let response = app
+        .post("/monitors", &token, with_tls_key(&other_cert.signing_key))
+        .await
+        .assert_status(422);
     response.assert_field_error("tls.key");
     for assertion in ["response.status == \"200\"", "response.body > 5"] {
-        let response = app.post("/monitors", &token, monitor_with(json!({ "assert": [assertion] }))).await;
+        let response =
+            app.post("/monitors", &token, monitor_with(json!({ "assert": [assertion] }))).await;
         response.assert_status(422).assert_field_error("assert[0]");
     }
 
-    let created = app.post("/monitors", &token, with_tls_key(&client_cert.signing_key)).await.assert_status(201).json();
+    let created = app
+        .post("/monitors", &token, with_tls_key(&client_cert.signing_key))
+        .await
+        .assert_status(201)
+        .json();
     // Replacing only the key also fails, because it doesn't match the stored certificate.
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let patch = json!({ "tls": { "key": other_cert.signing_key.serialize_pem() } });
-    app.request(Method::PATCH, &path, &token, patch).await.assert_status(422).assert_field_error("tls.key");
-    app.request(Method::PATCH, &path, &token, json!({ "interval": "30s" })).await.assert_status(200);
+    app.request(Method::PATCH, &path, &token, patch)
+        .await
+        .assert_status(422)
+        .assert_field_error("tls.key");
+    app.request(Method::PATCH, &path, &token, json!({ "interval": "30s" }))
+        .await
+        .assert_status(200);
 }
 
 #[tokio::test]
 async fn stale_etag_is_rejected_without_changes() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let created = app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201).json();
+    let created =
+        app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let send = async |method: Method, tag: &str, body: Value| {
         let request = Request::builder()
@@ -163,16 +189,21 @@ async fn concurrent_idempotent_requests_create_one_monitor() {
         app.send(request.body(Body::from(body.to_string())).unwrap()).await
     };
 
-    let responses = futures_util::future::join_all((0..4).map(|_| send("k1", monitor_body("one")))).await;
+    let responses =
+        futures_util::future::join_all((0..4).map(|_| send("k1", monitor_body("one")))).await;
     let first = &responses[0];
     for response in &responses {
         assert_eq!((response.status.as_u16(), &response.text), (201, &first.text));
         assert_eq!(response.headers["location"], first.headers["location"]);
     }
-    let replayed = responses.iter().filter(|response| response.headers.contains_key("idempotent-replayed"));
+    let replayed =
+        responses.iter().filter(|response| response.headers.contains_key("idempotent-replayed"));
     assert_eq!(replayed.count(), 3);
     send("k1", monitor_body("two")).await.assert_status(422).assert_field_error("Idempotency-Key");
-    send(&"k".repeat(256), monitor_body("two")).await.assert_status(422).assert_field_error("Idempotency-Key");
+    send(&"k".repeat(256), monitor_body("two"))
+        .await
+        .assert_status(422)
+        .assert_field_error("Idempotency-Key");
 
     // A rejected request doesn't consume its idempotency key.
     send("k2", monitor_body("one")).await.assert_status(409);
@@ -186,7 +217,8 @@ async fn monitor_with_dependents_is_not_deleted() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (_, token) = app.create_organisation().await;
-        let parent = app.post("/monitors", &token, monitor_body("gateway")).await.assert_status(201).json();
+        let parent =
+            app.post("/monitors", &token, monitor_body("gateway")).await.assert_status(201).json();
         let parent = format!("/monitors/{}", parent["id"].as_str().unwrap());
         let mut body = monitor_body("shop");
         body["depends_on"] = json!(["gateway"]);

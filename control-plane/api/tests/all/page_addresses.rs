@@ -48,8 +48,14 @@ async fn invalid_page_name_is_rejected_unless_already_stored() {
         let path = editor.create("status-pages", status_page_json(&[])).await;
         for name in ["", "acme/status", "Müller Status"] {
             let body = json!({ "name": name, "title": "Acme" });
-            app.post("/api/v1/status-pages", token, body.clone()).await.assert_status(422).assert_field_error("name");
-            app.request(Method::PATCH, &path, token, body).await.assert_status(422).assert_field_error("name");
+            app.post("/api/v1/status-pages", token, body.clone())
+                .await
+                .assert_status(422)
+                .assert_field_error("name");
+            app.request(Method::PATCH, &path, token, body)
+                .await
+                .assert_status(422)
+                .assert_field_error("name");
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();

@@ -81,7 +81,11 @@ async fn incident_post_inherits_components_and_survives_their_removal() {
 
         editor.patch(&path, json!({ "groups": [] })).await;
         let resolution = json!({ "state": "over", "text": "They work." });
-        editor.app.post(&format!("{post}/updates"), &editor.token, resolution).await.assert_status(200);
+        editor
+            .app
+            .post(&format!("{post}/updates"), &editor.token, resolution)
+            .await
+            .assert_status(200);
 
         let other_editor = EditorClient::new(store).await;
         other_editor.create("status-pages", json!({ "name": "other", "title": "Other" })).await;
@@ -109,7 +113,9 @@ async fn component_rename_updates_posts() {
             (json!([{ "name": "Post" }, { "name": "Store", "monitors": ["shop"] }]), "Store"),
             (json!([{ "name": "Post" }, { "name": "Orders" }]), "Orders"),
         ] {
-            editor.patch(&path, json!({ "groups": [{ "name": "All", "parts": components }] })).await;
+            editor
+                .patch(&path, json!({ "groups": [{ "name": "All", "parts": components }] }))
+                .await;
             assert_eq!(editor.get(&post).await["parts"], json!([expected]));
         }
     })

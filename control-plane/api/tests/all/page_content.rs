@@ -1,7 +1,7 @@
 //! Tests for ungrouped components and response time charts on status pages.
 
-use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use hyperverge_test_fixtures::editor::{EditorClient, status_page_json};
+use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
@@ -27,7 +27,10 @@ async fn ungrouped_component_survives_monitor_rename_and_group_patch() {
         editor.patch(&path, json!({ "parts": [{ "name": "Site", "monitors": ["site"] }] })).await;
         editor.rename(&monitor, "web").await;
         let updated = editor.patch(&path, json!({ "groups": [] })).await;
-        assert_eq!((&updated["parts"][0]["monitors"], &updated["groups"]), (&json!(["web"]), &json!([])));
+        assert_eq!(
+            (&updated["parts"][0]["monitors"], &updated["groups"]),
+            (&json!(["web"]), &json!([]))
+        );
         let status = editor.get("/status/store.json").await;
         assert_eq!(
             (&status["groups"][0]["name"], &status["groups"][0]["parts"][0]["name"]),

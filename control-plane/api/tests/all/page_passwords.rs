@@ -7,9 +7,9 @@ use http::{Method, Request};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::notify::{UnsubscribeTicket, PendingSubscription};
+use hyperverge_control_services::notify::{PendingSubscription, UnsubscribeTicket};
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 use hyperverge_test_fixtures::editor::{EditorClient, id_from_path};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
@@ -40,7 +40,8 @@ fn basic_auth_request(path: &str, password: &str) -> http::request::Builder {
 
 /// Submits the password form and returns the access cookie.
 async fn unlock_page(app: &TestApp) -> String {
-    let response = send_form(app, Request::post("/status/store"), &format!("password={PASSWORD}")).await;
+    let response =
+        send_form(app, Request::post("/status/store"), &format!("password={PASSWORD}")).await;
     let cookie = response.assert_status(303).headers["set-cookie"].to_str().unwrap().to_owned();
     cookie.split(';').next().unwrap().to_owned()
 }
@@ -63,13 +64,20 @@ async fn all_routes_except_subscriber_links_require_password() {
                 for name in ["shop", "store"] {
                     let path = format!("{prefix}/{name}{suffix}");
                     let status = if name == "shop" || suffix == "/subscribe" { 200 } else { 308 };
-                    let rejected =
-                        send_form(app, Request::get(&path).header(HOST, host), "").await.assert_status(401);
-                    assert!(has_private_cache_control(&rejected) && !rejected.text.contains(TITLE), "{rejected:?}");
-                    for request in
-                        [basic_auth_request(&path, PASSWORD), Request::get(&path).header(COOKIE, &cookie)]
-                    {
-                        let response = send_form(app, request.header(HOST, host), "").await.assert_status(status);
+                    let rejected = send_form(app, Request::get(&path).header(HOST, host), "")
+                        .await
+                        .assert_status(401);
+                    assert!(
+                        has_private_cache_control(&rejected) && !rejected.text.contains(TITLE),
+                        "{rejected:?}"
+                    );
+                    for request in [
+                        basic_auth_request(&path, PASSWORD),
+                        Request::get(&path).header(COOKIE, &cookie),
+                    ] {
+                        let response = send_form(app, request.header(HOST, host), "")
+                            .await
+                            .assert_status(status);
                         assert!(has_private_cache_control(&response), "{path}");
                     }
                 }
@@ -79,23 +87,42 @@ async fn all_routes_except_subscriber_links_require_password() {
         send_form(app, Request::post("/status/shop/subscribe"), "address=a%40example.com")
             .await
             .assert_status(401);
-        let feed = send_form(app, basic_auth_request("/status/shop.atom", "wrong"), "").await.assert_status(401);
+        let feed = send_form(app, basic_auth_request("/status/shop.atom", "wrong"), "")
+            .await
+            .assert_status(401);
         assert!(feed.headers["www-authenticate"].to_str().unwrap().starts_with("Basic"));
 
         let expires_at = hyperverge_control_base::clock::wall() + TimeDelta::from_days(1);
-        let subscription = PendingSubscription { page: id_from_path(&path), address: "a@example.com".into(), expires_at };
+        let subscription = PendingSubscription {
+            page: id_from_path(&path),
+            address: "a@example.com".into(),
+            expires_at,
+        };
         let confirm_path = format!("/status/store/confirm/{}", subscription.encrypt(&shared.keys));
-        let unsubscribe = UnsubscribeTicket { organisation: editor.organisation, subscriber: id_from_path(&path) };
-        for link in [&confirm_path, &format!("/status/shop/unsubscribe/{}", unsubscribe.encrypt(&shared.keys))]
-        {
-            assert!(has_private_cache_control(&send_form(app, Request::post(link), "").await.assert_status(200)));
+        let unsubscribe = UnsubscribeTicket {
+            organisation: editor.organisation,
+            subscriber: id_from_path(&path),
+        };
+        for link in [
+            &confirm_path,
+            &format!("/status/shop/unsubscribe/{}", unsubscribe.encrypt(&shared.keys)),
+        ] {
+            assert!(has_private_cache_control(
+                &send_form(app, Request::post(link), "").await.assert_status(200)
+            ));
         }
 
         editor.patch(&path, json!({ "password": "another one" })).await;
-        send_form(app, Request::get("/status/shop").header(COOKIE, &cookie), "").await.assert_status(401);
-        send_form(app, basic_auth_request("/status/shop.json", PASSWORD), "").await.assert_status(401);
+        send_form(app, Request::get("/status/shop").header(COOKIE, &cookie), "")
+            .await
+            .assert_status(401);
+        send_form(app, basic_auth_request("/status/shop.json", PASSWORD), "")
+            .await
+            .assert_status(401);
         send_form(app, Request::post(&confirm_path), "").await.assert_status(410);
-        send_form(app, basic_auth_request("/status/shop.json", "another one"), "").await.assert_status(200);
+        send_form(app, basic_auth_request("/status/shop.json", "another one"), "")
+            .await
+            .assert_status(200);
     })
     .await;
 }
@@ -106,7 +133,8 @@ async fn password_is_kept_until_explicitly_removed() {
         let (editor, path) = create_protected_page(store).await;
         let app = &editor.app;
         let cookie = unlock_page(&editor.app).await;
-        let mut page_json = editor.patch(&path, json!({ "title": "Other", "password": null })).await;
+        let mut page_json =
+            editor.patch(&path, json!({ "title": "Other", "password": null })).await;
         assert_eq!(editor.patch(&path, page_json.clone()).await, page_json);
         let mut file = page_definition();
         file["kind"] = json!("StatusPage");
@@ -115,7 +143,9 @@ async fn password_is_kept_until_explicitly_removed() {
         file.as_object_mut().unwrap().remove("password");
         assert_eq!(editor.apply(json!([file])).await, json!([]));
         app.get("/status/store", "").await.assert_status(401);
-        send_form(app, Request::get("/status/store").header(COOKIE, &cookie), "").await.assert_status(200);
+        send_form(app, Request::get("/status/store").header(COOKIE, &cookie), "")
+            .await
+            .assert_status(200);
 
         file["password"] = json!("a wrong guess");
         let viewer = app.create_member_token(editor.organisation, Role::Viewer).await;
@@ -129,8 +159,12 @@ async fn password_is_kept_until_explicitly_removed() {
         assert!(!responses.contains(PASSWORD) && !responses.contains("argon2"), "{responses}");
 
         (page_json["name"], page_json["host"]) = (json!("copy"), Value::Null);
-        app.post("/api/v1/status-pages", &editor.token, page_json).await.assert_status(422).assert_field_error("password");
-        let response = app.request(Method::PATCH, &path, &editor.token, json!({ "password": "" })).await;
+        app.post("/api/v1/status-pages", &editor.token, page_json)
+            .await
+            .assert_status(422)
+            .assert_field_error("password");
+        let response =
+            app.request(Method::PATCH, &path, &editor.token, json!({ "password": "" })).await;
         response.assert_status(422).assert_field_error("password");
         editor.patch(&path, json!({ "remove_password": true })).await;
         app.get("/status/store", "").await.assert_status(200);
@@ -152,17 +186,24 @@ async fn password_guesses_are_rate_limited_per_ip() {
         };
 
         for _ in 0..5 {
-            send_from("203.0.113.1", basic_auth_request("/status/store.json", "a guess")).await.assert_status(401);
+            send_from("203.0.113.1", basic_auth_request("/status/store.json", "a guess"))
+                .await
+                .assert_status(401);
             send_from("203.0.113.1", Request::post("/status/store")).await.assert_status(401);
         }
-        let throttled = send_from("203.0.113.1", basic_auth_request("/status/store.json", PASSWORD)).await.assert_status(429);
+        let throttled =
+            send_from("203.0.113.1", basic_auth_request("/status/store.json", PASSWORD))
+                .await
+                .assert_status(429);
         assert!(throttled.headers.contains_key("retry-after"));
         send_from("203.0.113.1", Request::get("/status/store").header(COOKIE, &cookie))
             .await
             .assert_status(200);
 
         for _ in 0..20 {
-            send_from("203.0.113.2", basic_auth_request("/status/store.json", PASSWORD)).await.assert_status(200);
+            send_from("203.0.113.2", basic_auth_request("/status/store.json", PASSWORD))
+                .await
+                .assert_status(200);
         }
     })
     .await;
@@ -176,7 +217,8 @@ async fn older_replica_cannot_serve_or_publish_protected_page() {
         let (editor, path) = create_protected_page(store.clone()).await;
         assert_eq!(editor.get(&path).await["published"], true);
         let mut tx = store.begin().await.unwrap();
-        let published_rows = tx.fetch_all("SELECT id FROM status_pages WHERE published", params![]).await;
+        let published_rows =
+            tx.fetch_all("SELECT id FROM status_pages WHERE published", params![]).await;
         assert!(published_rows.unwrap().is_empty());
         assert!(tx.execute("UPDATE status_pages SET published = TRUE", params![]).await.is_err());
     })

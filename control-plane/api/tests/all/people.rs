@@ -1,14 +1,14 @@
 //! Tests for user management, passwords, two-factor authentication, API tokens and the audit log.
 
+mod account_changes;
 mod accounts;
 mod linking;
 mod providers;
-mod account_changes;
 
 use crate::support::people::{NEW_PASSWORD, sign_in, token_from_link};
 use http::Method;
 use hyperverge_control_core::people::Role;
-use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use serde_json::{Value, json};
 
 #[tokio::test]
@@ -31,7 +31,8 @@ async fn only_latest_invitation_can_be_accepted_once() {
         app.post("/api/v1/auth/join", "", body).await
     };
     join(&first).await.assert_status(410);
-    let ann_token = join(&second).await.assert_status(200).json()["access_token"].as_str().unwrap().to_owned();
+    let ann_token =
+        join(&second).await.assert_status(200).json()["access_token"].as_str().unwrap().to_owned();
     join(&second).await.assert_status(410);
     let me = app.get("/api/v1/me", &ann_token).await.assert_status(200).json();
     assert_eq!((&me["email"], &me["role"]), (&json!("ann@example.com"), &json!("editor")));
@@ -110,7 +111,10 @@ async fn password_change_revokes_other_sessions() {
     app.get("/api/v1/me", &other_session).await.assert_status(401);
     app.get("/api/v1/me", &current_session).await.assert_status(200);
     sign_in(&app, &email, NEW_PASSWORD, "").await.assert_status(200);
-    app.post("/api/v1/me/password", &current_session, body).await.assert_status(422).assert_field_error("old");
+    app.post("/api/v1/me/password", &current_session, body)
+        .await
+        .assert_status(422)
+        .assert_field_error("old");
 }
 
 #[tokio::test]
@@ -120,12 +124,15 @@ async fn audit_log_records_diffs_and_csv_escapes_formulas() {
     let create_request = app.post("/api/v1/monitors", &owner, json!({
         "name": "shop", "target": "https://example.com/", "http": { "auth": { "bearer": "s3cret" } },
     }));
-    let path =
-        format!("/api/v1/monitors/{}", create_request.await.assert_status(201).json()["id"].as_str().unwrap());
+    let path = format!(
+        "/api/v1/monitors/{}",
+        create_request.await.assert_status(201).json()["id"].as_str().unwrap()
+    );
     let change = json!({ "interval": "30s", "labels": { "note": "=1+1" } });
     app.request(Method::PATCH, &path, &owner, change).await.assert_status(200);
 
-    let log = app.get("/api/v1/audit-log?kind=monitor&subject=shop", &owner).await.assert_status(200);
+    let log =
+        app.get("/api/v1/audit-log?kind=monitor&subject=shop", &owner).await.assert_status(200);
     let items = log.json()["items"].clone();
     let expected = json!({ "interval": ["1m", "30s"], "labels.note": [null, "=1+1"] });
     assert_eq!(items[0]["changes"], expected);

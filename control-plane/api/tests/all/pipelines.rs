@@ -18,7 +18,12 @@ async fn apply(fixture: &SecretsFixture, source: &str, resources: Value, mut bod
 }
 
 async fn get(fixture: &SecretsFixture, path: &str) -> Value {
-    fixture.app.get(&format!("/api/v1/{path}"), &fixture.admin_token).await.assert_status(200).json()
+    fixture
+        .app
+        .get(&format!("/api/v1/{path}"), &fixture.admin_token)
+        .await
+        .assert_status(200)
+        .json()
 }
 
 #[tokio::test]
@@ -36,15 +41,23 @@ async fn apply_rejects_resources_owned_by_other_source() {
         assert_eq!(get(&fixture, "monitors/api").await["source"], "payments");
 
         // Older clients don't send `take_over`, and take ownership implicitly.
-        let takeover = apply(&fixture, "search", json!([monitor("api", "payments")]), json!({})).await;
-        assert_eq!(takeover["items"][0]["changes"], json!({ "applied_by": ["payments", "search"] }));
+        let takeover =
+            apply(&fixture, "search", json!([monitor("api", "payments")]), json!({})).await;
+        assert_eq!(
+            takeover["items"][0]["changes"],
+            json!({ "applied_by": ["payments", "search"] })
+        );
         assert_eq!(
             get(&fixture, "audit-log").await["items"][0]["changes"],
             takeover["items"][0]["changes"]
         );
 
         let rename = json!({ "from": "search", "to": "find" });
-        fixture.app.post("/api/v1/sources/rename", &fixture.admin_token, rename).await.assert_status(200);
+        fixture
+            .app
+            .post("/api/v1/sources/rename", &fixture.admin_token, rename)
+            .await
+            .assert_status(200);
         assert_eq!(
             get(&fixture, "sources").await["items"],
             json!([{ "name": "find", "resources": 1 }])
@@ -74,7 +87,10 @@ async fn repositories_sharing_source_name_own_separate_resources() {
         assert_eq!(get(&fixture, "sources").await["items"][0]["resources"], 2);
 
         let takeover = send(Some("search/git"), "a", true).await;
-        assert_eq!(takeover["items"][0]["changes"]["applied_by"], json!(["shop/git", "search/git"]));
+        assert_eq!(
+            takeover["items"][0]["changes"]["applied_by"],
+            json!(["shop/git", "search/git"])
+        );
         assert_eq!(takeover["items"][1]["action"], "ended");
         assert_eq!(send(None, "c", false).await["items"][1]["action"], "ended");
     })
@@ -109,8 +125,12 @@ async fn renamed_from_preserves_monitor_id() {
         let mut renamed = monitor("new", "");
         renamed["renamed_from"] = json!("old");
         for unchanged in [0, 2] {
-            let result = apply(&fixture, "git", json!([monitor("old", "b"), renamed]), prune.clone()).await;
-            assert_eq!((&result["applied"], &result["unchanged"]), (&json!(true), &json!(unchanged)));
+            let result =
+                apply(&fixture, "git", json!([monitor("old", "b"), renamed]), prune.clone()).await;
+            assert_eq!(
+                (&result["applied"], &result["unchanged"]),
+                (&json!(true), &json!(unchanged))
+            );
             assert_eq!(get(&fixture, "monitors/new").await["id"], id);
         }
     })
@@ -205,9 +225,15 @@ async fn deployment_test_does_not_send_secrets_to_other_host() {
         resources[1]["enabled"] = json!(false);
         apply(&fixture, "git", resources, json!({})).await;
 
-        let run_test = async |body: Value| fixture.app.post("/api/v1/tests", &fixture.editor_token, body).await;
-        run_test(json!({ "labels": { "tier": "2" } })).await.assert_status(422).assert_field_error("labels");
-        let response = run_test(json!({ "labels": { "tier": "1" }, "base_url": "https://b.test" })).await;
+        let run_test = async |body: Value| {
+            fixture.app.post("/api/v1/tests", &fixture.editor_token, body).await
+        };
+        run_test(json!({ "labels": { "tier": "2" } }))
+            .await
+            .assert_status(422)
+            .assert_field_error("labels");
+        let response =
+            run_test(json!({ "labels": { "tier": "1" }, "base_url": "https://b.test" })).await;
         let result = response.assert_status(200).json();
         let item = |name: &str| {
             result["items"].as_array().unwrap().iter().find(|entry| entry["name"] == name).unwrap()

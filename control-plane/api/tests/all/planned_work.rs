@@ -4,7 +4,9 @@
 use hyperverge_control_scheduler::announcements;
 use hyperverge_control_services::notify::PendingSubscription;
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::editor::{EditorClient, HOUR, id_from_path, status_page_json, timestamp_json};
+use hyperverge_test_fixtures::editor::{
+    EditorClient, HOUR, id_from_path, status_page_json, timestamp_json,
+};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
@@ -20,7 +22,8 @@ async fn setup_page_with_window(store: Store) -> (EditorClient, String, String) 
         address: "a@example.com".into(),
         expires_at: now + HOUR,
     };
-    let confirm_path = format!("/status/store/confirm/{}", subscription.encrypt(&editor.app.shared.keys));
+    let confirm_path =
+        format!("/status/store/confirm/{}", subscription.encrypt(&editor.app.shared.keys));
     editor.app.post(&confirm_path, "", Value::Null).await.assert_status(200);
 
     let mut window = String::new();

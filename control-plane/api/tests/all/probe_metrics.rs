@@ -10,7 +10,7 @@ use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_control_store::assignments::{self, Assignment};
 use hyperverge_control_store::regions;
 use hyperverge_control_store::results::{self, NewResult, Origin};
-use hyperverge_test_fixtures::app::{TestResponse, TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp, TestResponse};
 use hyperverge_test_fixtures::seed::insert_enrolled_agent;
 use serde_json::json;
 

@@ -3,7 +3,9 @@
 use http::Method;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::{monitors, params};
-use hyperverge_test_fixtures::editor::{EditorClient, HOUR, id_from_path, status_page_json, timestamp_json};
+use hyperverge_test_fixtures::editor::{
+    EditorClient, HOUR, id_from_path, status_page_json, timestamp_json,
+};
 use hyperverge_test_fixtures::seed::insert_open_incident;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
@@ -19,10 +21,13 @@ async fn monitor_rename_updates_pages_suppressions_and_dependents() {
         let editor = EditorClient::new(store).await;
         let monitor = editor.create_monitor("old", json!({})).await;
         let http = json!({ "auth": { "bearer": "a-secret-token" } });
-        let child = editor.create_monitor("child", json!({ "depends_on": ["old"], "http": http })).await;
-        let unrelated = editor.create_monitor("other", json!({ "labels": { "team": "old" } })).await;
+        let child =
+            editor.create_monitor("child", json!({ "depends_on": ["old"], "http": http })).await;
+        let unrelated =
+            editor.create_monitor("other", json!({ "labels": { "team": "old" } })).await;
         let page = editor.create("status-pages", status_page_json(&["old", "other"])).await;
-        let window = editor.create_maintenance_window(json!({ "monitors": ["old", "other"] })).await;
+        let window =
+            editor.create_maintenance_window(json!({ "monitors": ["old", "other"] })).await;
         let silence = editor.create_silence(&["old", "new", "later"]).await;
         let expired_silence = editor.create_silence(&["old"]).await;
         editor.delete(&expired_silence).await;
@@ -42,13 +47,18 @@ async fn monitor_rename_updates_pages_suppressions_and_dependents() {
         assert_eq!(editor.get(&unrelated).await["revision"], 1);
         for path in [&page, &window, &silence, &child] {
             assert_eq!(editor.get(path).await["revision"], 2, "{path}");
-            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id_from_path::<Uuid>(path))).await;
+            let log = editor
+                .get(&format!("/api/v1/audit-log?subject={}", id_from_path::<Uuid>(path)))
+                .await;
             assert_eq!(log["items"][0]["action"], "changed", "{path}: {log}");
         }
 
         let shared = &editor.app.shared;
         let mut tx = shared.store.read().await.unwrap();
-        let child = monitors::get(&mut tx, editor.organisation, id_from_path(&child)).await.unwrap().unwrap();
+        let child = monitors::get(&mut tx, editor.organisation, id_from_path(&child))
+            .await
+            .unwrap()
+            .unwrap();
         let decrypted_spec = json!(child.decrypt_spec(&shared.keys, editor.organisation).unwrap());
         assert_eq!(decrypted_spec["http"]["auth"], http["auth"]);
     })
@@ -73,7 +83,8 @@ async fn references_track_monitors_through_name_swap() {
             (json!({ "name": "a" }), 409, "name"),
             (json!({ "name": "c", "depends_on": ["b"] }), 422, "depends_on[0]"),
         ] {
-            let response = editor.app.request(Method::PATCH, &monitor_a, &editor.token, change).await;
+            let response =
+                editor.app.request(Method::PATCH, &monitor_a, &editor.token, change).await;
             response.assert_status(status).assert_field_error(field);
         }
         assert_eq!(matched_monitors(&editor, &window).await, json!(["b"]));
@@ -83,16 +94,23 @@ async fn references_track_monitors_through_name_swap() {
 
 #[tokio::test]
 async fn rename_updates_open_incident_and_group_only() {
-    const INSERT_GROUP: &str = "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
+    const INSERT_GROUP: &str =
+        "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
             summary, lead_incident_id, state, opened_at, paged, quiet, told_global,
             newest_started_at, interval_ms)
         VALUES ($1, $2, 'parent', 'old', '2 monitors that depend on old are down', $2, 'open', 1,
             TRUE, FALSE, FALSE, 1, 1)";
     on_both_databases(async |store| {
         let editor = EditorClient::new(store.clone()).await;
-        let (incident, monitor) = insert_open_incident(&editor.app, editor.organisation, "old").await;
+        let (incident, monitor) =
+            insert_open_incident(&editor.app, editor.organisation, "old").await;
         let mut tx = store.begin().await.unwrap();
-        tx.execute(INSERT_GROUP, params![editor.organisation, id_from_path::<IncidentId>(&incident)]).await.unwrap();
+        tx.execute(
+            INSERT_GROUP,
+            params![editor.organisation, id_from_path::<IncidentId>(&incident)],
+        )
+        .await
+        .unwrap();
         tx.commit().await.unwrap();
 
         let incident = format!("/api/v1/incidents/{incident}");

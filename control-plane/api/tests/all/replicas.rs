@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use http::Request;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::Store;
-use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use hyperverge_test_fixtures::seed::{insert_enrolled_agent, insert_open_incident};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
@@ -59,11 +59,14 @@ async fn concurrent_writes_across_replicas_stay_consistent() {
 
         let monitor = json!({ "name": "one", "target": "https://example.com/" });
         let key = ("idempotency-key", "k");
-        let created = join_all(
-            (0..6).map(|n| send_with_header(&apps[n % 2], token, "POST", "/monitors", key, monitor.clone())),
-        )
+        let created = join_all((0..6).map(|n| {
+            send_with_header(&apps[n % 2], token, "POST", "/monitors", key, monitor.clone())
+        }))
         .await;
-        assert!(created.iter().all(|response| response == &created[0] && response.0 == 201), "{created:?}");
+        assert!(
+            created.iter().all(|response| response == &created[0] && response.0 == 201),
+            "{created:?}"
+        );
 
         let id = serde_json::from_str::<Value>(&created[0].1).unwrap()["id"].clone();
         let path = format!("/monitors/{}", id.as_str().unwrap());
@@ -141,7 +144,8 @@ async fn concurrent_channel_delete_leaves_no_dangling_references() {
             let name = format!("c{round}");
             let channel = json!({ "name": name, "kind": "webhook",
                 "config": { "url": "https://example.com/" } });
-            let created = apps[0].post("/api/v1/channels", token, channel).await.assert_status(201).json();
+            let created =
+                apps[0].post("/api/v1/channels", token, channel).await.assert_status(201).json();
             let channel = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
             let route = json!({ "name": name, "channels": [name] });
             let monitor =
@@ -153,7 +157,11 @@ async fn concurrent_channel_delete_leaves_no_dangling_references() {
                 apps[1].post("/monitors", token, monitor),
             );
             let is_referenced = route_response.status == 201 || monitor_response.status == 201;
-            assert_eq!(delete_response.status, if is_referenced { 409 } else { 204 }, "{route_response:?} {monitor_response:?}");
+            assert_eq!(
+                delete_response.status,
+                if is_referenced { 409 } else { 204 },
+                "{route_response:?} {monitor_response:?}"
+            );
         }
     })
     .await;
@@ -174,19 +182,25 @@ async fn concurrent_acknowledgements_and_comments_keep_timeline_consistent() {
             let token = if n % 3 == 0 { &token } else { &other_token };
             apps[n % 2].post(&acknowledge_path, token, Value::Null)
         }));
-        let comment_requests = join_all(
-            (0..6).map(|n| apps[n % 2].post(&comments_path, &token, json!({ "text": format!("{n}") }))),
-        );
-        let (ack_responses, comment_responses) = futures_util::join!(ack_requests, comment_requests);
+        let comment_requests =
+            join_all((0..6).map(|n| {
+                apps[n % 2].post(&comments_path, &token, json!({ "text": format!("{n}") }))
+            }));
+        let (ack_responses, comment_responses) =
+            futures_util::join!(ack_requests, comment_requests);
 
-        assert!(comment_responses.iter().all(|response| response.status == 201), "{comment_responses:?}");
+        assert!(
+            comment_responses.iter().all(|response| response.status == 201),
+            "{comment_responses:?}"
+        );
         let acknowledged_by = ack_responses[0].json()["acknowledged_by"].clone();
         assert!(acknowledged_by["id"].is_string());
         for response in ack_responses {
             assert_eq!(response.assert_status(200).json()["acknowledged_by"], acknowledged_by);
         }
 
-        let timeline = apps[1].get(&format!("{path}/timeline"), &token).await.assert_status(200).json();
+        let timeline =
+            apps[1].get(&format!("{path}/timeline"), &token).await.assert_status(200).json();
         let numbers: Vec<i64> = timeline["items"]
             .as_array()
             .unwrap()

@@ -4,8 +4,8 @@ use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::compaction;
 use hyperverge_control_store::Store;
-use hyperverge_test_fixtures::latency_fixture::{LatencyFixture, CHECK_INTERVAL};
 use hyperverge_test_fixtures::editor::{HOUR, status_page_json};
+use hyperverge_test_fixtures::latency_fixture::{CHECK_INTERVAL, LatencyFixture};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
@@ -89,7 +89,10 @@ async fn boundary_check_counts_are_unchanged_by_compaction() {
             let checks = &report["total"]["checks"];
             assert_eq!(checks["total"], 3 * (7 + 10 + 3));
             for (quantile, expected_ms) in [("p95_ms", 100.0), ("p99_ms", 2_620.0)] {
-                assert!((checks[quantile].as_f64().unwrap() / expected_ms - 1.0).abs() < 0.02, "{checks}");
+                assert!(
+                    (checks[quantile].as_f64().unwrap() / expected_ms - 1.0).abs() < 0.02,
+                    "{checks}"
+                );
             }
 
             let mut tx = fixture.regions.begin().await;
@@ -114,7 +117,9 @@ async fn corrections_are_shown_alongside_measured_uptime() {
                 "starts_at": start + from * HOUR, "ends_at": start + to * HOUR });
             fixture.request("POST corrections", correction, 201).await;
         }
-        fixture.request("PATCH monitors/cart", json!({ "name": "basket", "labels": null }), 200).await;
+        fixture
+            .request("PATCH monitors/cart", json!({ "name": "basket", "labels": null }), 200)
+            .await;
 
         let path = format!("history?{period}&monitor={}", fixture.monitors[0]);
         let history = fixture.get(&path).await["items"][0].take();

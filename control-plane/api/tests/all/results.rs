@@ -13,14 +13,19 @@ use uuid::Uuid;
 const FIRST_DUE: TimestampMicros = TimestampMicros::from_micros(1_769_860_800_000_000);
 
 /// Creates a monitor with three results in each of two regions, and returns its ID.
-pub(crate) async fn create_monitor_with_results(app: &TestApp, organisation: OrganisationId, token: &str) -> String {
+pub(crate) async fn create_monitor_with_results(
+    app: &TestApp,
+    organisation: OrganisationId,
+    token: &str,
+) -> String {
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
     let created = app.post("/monitors", token, monitor).await.assert_status(201).json();
     let monitor_id: MonitorId = created["id"].as_str().unwrap().parse().unwrap();
     for name in ["eu-west", "us-east"] {
         let agent_id = insert_enrolled_agent(app, organisation, name).await;
         let mut tx = app.shared.store.begin().await.unwrap();
-        let region_id = regions::find_by_name(&mut tx, organisation, name).await.unwrap().unwrap().id;
+        let region_id =
+            regions::find_by_name(&mut tx, organisation, name).await.unwrap().unwrap().id;
         let received_at = tx.now().await.unwrap();
         let origin = Origin {
             organisation_id: organisation,
@@ -95,7 +100,9 @@ async fn results_are_paginated_newest_first_and_filtered_by_region() {
     assert!(latest["phases"]["tls"].is_null());
     assert_eq!(latest["sample"], "oops \u{fffd}");
 
-    app.request(Method::DELETE, &format!("/monitors/{id}"), &token, Value::Null).await.assert_status(204);
+    app.request(Method::DELETE, &format!("/monitors/{id}"), &token, Value::Null)
+        .await
+        .assert_status(204);
     let after_delete = app.get(&path, &token).await.assert_status(200).json();
     assert_eq!(after_delete["items"].as_array().unwrap().len(), 3, "history outlives the monitor");
     let unknown_path = format!("/api/v1/monitors/{}/results", Uuid::from_u128(1));
@@ -109,8 +116,12 @@ async fn unassigned_region_is_reported_as_unknown() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     let id = create_monitor_with_results(&app, organisation, &token).await;
-    let region_states = app.get(&format!("/api/v1/monitors/{id}/regions"), &token).await.assert_status(200).json();
-    assert_eq!((&region_states["verdict"], &region_states["scope"]), (&json!("unknown"), &Value::Null));
+    let region_states =
+        app.get(&format!("/api/v1/monitors/{id}/regions"), &token).await.assert_status(200).json();
+    assert_eq!(
+        (&region_states["verdict"], &region_states["scope"]),
+        (&json!("unknown"), &Value::Null)
+    );
     let items = region_states["items"].as_array().unwrap();
     let names: Vec<_> = items.iter().map(|item| item["region"].as_str().unwrap()).collect();
     assert_eq!(names, ["eu-west", "us-east"]);

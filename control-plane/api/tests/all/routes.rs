@@ -22,7 +22,14 @@ async fn create_route(app: &TestApp, token: &str, body: Value) -> String {
 }
 
 /// Sends a request with an `If-Match` header and returns the status code.
-async fn send_if_match(app: &TestApp, method: &str, path: &str, token: &str, etag: &str, body: Value) -> u16 {
+async fn send_if_match(
+    app: &TestApp,
+    method: &str,
+    path: &str,
+    token: &str,
+    etag: &str,
+    body: Value,
+) -> u16 {
     let request = Request::builder()
         .method(method)
         .uri(path)
@@ -44,13 +51,21 @@ async fn route_can_be_created_updated_and_deleted() {
         let path = create_route(&app, &token, body).await;
         let response = app.get(&path, &token).await.assert_status(200);
         assert_eq!(response.headers["etag"], "\"1\"");
-        let expected_match = json!({ "labels": {}, "severity": [], "scope": ["local"], "subject": [] });
+        let expected_match =
+            json!({ "labels": {}, "severity": [], "scope": ["local"], "subject": [] });
         assert_eq!(response.json()["match"], expected_match);
 
         let critical_only = json!({ "match": { "severity": ["critical"] } });
-        assert_eq!(send_if_match(&app, "PATCH", &path, &token, "\"1\"", critical_only.clone()).await, 200);
-        assert_eq!(send_if_match(&app, "PATCH", &path, &token, "\"1\"", critical_only.clone()).await, 412);
-        let unchanged = app.request(Method::PATCH, &path, &token, critical_only).await.assert_status(200);
+        assert_eq!(
+            send_if_match(&app, "PATCH", &path, &token, "\"1\"", critical_only.clone()).await,
+            200
+        );
+        assert_eq!(
+            send_if_match(&app, "PATCH", &path, &token, "\"1\"", critical_only.clone()).await,
+            412
+        );
+        let unchanged =
+            app.request(Method::PATCH, &path, &token, critical_only).await.assert_status(200);
         assert_eq!(unchanged.headers["etag"], "\"2\"", "what changes nothing makes no revision");
         assert_eq!(unchanged.json()["match"]["scope"], json!([]), "the match as a whole");
         assert_eq!(unchanged.json()["channels"], json!(["on-call"]));
@@ -63,10 +78,19 @@ async fn route_can_be_created_updated_and_deleted() {
         drop(tx);
 
         let invalid = json!({ "match": [] });
-        app.request(Method::PATCH, &path, &token, invalid).await.assert_status(422).assert_field_error("match");
+        app.request(Method::PATCH, &path, &token, invalid)
+            .await
+            .assert_status(422)
+            .assert_field_error("match");
         let duplicate = json!({ "name": "far", "channels": ["on-call"] });
-        app.post("/api/v1/routes", &token, duplicate).await.assert_status(409).assert_field_error("name");
-        let rejected = app.request(Method::DELETE, &channel_path, &token, Value::Null).await.assert_status(409);
+        app.post("/api/v1/routes", &token, duplicate)
+            .await
+            .assert_status(409)
+            .assert_field_error("name");
+        let rejected = app
+            .request(Method::DELETE, &channel_path, &token, Value::Null)
+            .await
+            .assert_status(409);
         assert_eq!(
             rejected.json()["detail"],
             "routes name this channel, so it cannot be deleted: far"
@@ -89,7 +113,8 @@ async fn routes_are_paginated() {
     }
     let page = app.get("/api/v1/routes?limit=2", &token).await.assert_status(200).json();
     let cursor = page["next_cursor"].as_str().unwrap();
-    let second_page = app.get(&format!("/api/v1/routes?limit=2&cursor={cursor}"), &token).await.json();
+    let second_page =
+        app.get(&format!("/api/v1/routes?limit=2&cursor={cursor}"), &token).await.json();
     let names: Vec<_> = [&page, &second_page]
         .iter()
         .flat_map(|page| page["items"].as_array().unwrap())
@@ -103,7 +128,8 @@ async fn invalid_routes_are_rejected_and_not_stored() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     create_channel(&app, &token, "c", false).await;
-    let route_matching = |matches: Value| json!({ "name": "r", "channels": ["c"], "match": matches });
+    let route_matching =
+        |matches: Value| json!({ "name": "r", "channels": ["c"], "match": matches });
     for (body, field) in [
         (json!({ "channels": ["c"] }), "name"),
         (json!({ "name": "r" }), "channels"),
@@ -121,7 +147,10 @@ async fn invalid_routes_are_rejected_and_not_stored() {
     ] {
         app.post("/api/v1/routes", &token, body).await.assert_status(422).assert_field_error(field);
     }
-    let scope_error = app.post("/api/v1/routes", &token, route_matching(json!({ "scope": ["near"] }))).await.json();
+    let scope_error = app
+        .post("/api/v1/routes", &token, route_matching(json!({ "scope": ["near"] })))
+        .await
+        .json();
     assert_eq!(scope_error["errors"][0]["rule"], "must be one of local, regional, global");
     assert_eq!(app.get("/api/v1/routes", &token).await.json()["items"], json!([]));
 }
@@ -137,11 +166,18 @@ async fn route_test_reports_recipients_and_reasons() {
         "labels": { "team": "web", "severity": "warning" } });
     app.post("/api/v1/monitors", &token, monitor).await.assert_status(201);
     let web_match = json!({ "labels": { "team": "web" } });
-    create_route(&app, &token, json!({ "name": "web", "match": web_match, "channels": ["chat"] })).await;
+    create_route(&app, &token, json!({ "name": "web", "match": web_match, "channels": ["chat"] }))
+        .await;
     let local_match = json!({ "scope": [Scope::Local] });
-    create_route(&app, &token, json!({ "name": "near", "match": local_match, "channels": ["mail"] })).await;
-    let test_routes =
-        async |body: Value| app.post("/api/v1/routes/test", &token, body).await.assert_status(200).json();
+    create_route(
+        &app,
+        &token,
+        json!({ "name": "near", "match": local_match, "channels": ["mail"] }),
+    )
+    .await;
+    let test_routes = async |body: Value| {
+        app.post("/api/v1/routes/test", &token, body).await.assert_status(200).json()
+    };
 
     let result = test_routes(json!({ "monitor": "shop" })).await;
     assert_eq!(
@@ -149,7 +185,9 @@ async fn route_test_reports_recipients_and_reasons() {
         (&json!("channels"), &json!(["phone", "chat"]))
     );
     assert_eq!((&result["severity"], &result["quiet"]), (&json!("warning"), &json!(false)));
-    let [local_route, web_route] = result["routes"].as_array().unwrap().as_slice() else { panic!("{result}") };
+    let [local_route, web_route] = result["routes"].as_array().unwrap().as_slice() else {
+        panic!("{result}")
+    };
     assert_eq!(
         (&web_route["name"], &web_route["matches"], &web_route["reasons"]),
         (&json!("web"), &json!(true), &json!([]))
@@ -157,15 +195,30 @@ async fn route_test_reports_recipients_and_reasons() {
     assert_eq!(local_route["reasons"], json!(["its scope is global, which the route must name"]));
 
     let local_outage = test_routes(json!({ "monitor": "shop", "scope": "local" })).await;
-    assert_eq!((&local_outage["quiet"], &local_outage["channels"]), (&json!(true), &json!(["mail"])));
+    assert_eq!(
+        (&local_outage["quiet"], &local_outage["channels"]),
+        (&json!(true), &json!(["mail"]))
+    );
     let degraded = test_routes(json!({ "monitor": "shop", "verdict": "degraded" })).await;
-    assert_eq!((&degraded["quiet"], &degraded["channels"]), (&json!(false), &json!(["phone", "chat"])));
+    assert_eq!(
+        (&degraded["quiet"], &degraded["channels"]),
+        (&json!(false), &json!(["phone", "chat"]))
+    );
     let agent_offline = test_routes(json!({ "subject": "agent" })).await;
-    assert_eq!((&agent_offline["told"], &agent_offline["channels"]), (&json!("defaults"), &json!(["mail"])));
+    assert_eq!(
+        (&agent_offline["told"], &agent_offline["channels"]),
+        (&json!("defaults"), &json!(["mail"]))
+    );
     let regional_agent = test_routes(json!({ "subject": "agent", "scope": "regional" })).await;
-    assert_eq!((&regional_agent["told"], &regional_agent["why"]), (&json!("nobody"), &json!("no route names it")));
+    assert_eq!(
+        (&regional_agent["told"], &regional_agent["why"]),
+        (&json!("nobody"), &json!("no route names it"))
+    );
     let unmatched = test_routes(json!({ "labels": { "team": "data" } })).await;
-    assert_eq!((&unmatched["told"], &unmatched["channels"]), (&json!("defaults"), &json!(["mail"])));
+    assert_eq!(
+        (&unmatched["told"], &unmatched["channels"]),
+        (&json!("defaults"), &json!(["mail"]))
+    );
 
     for (body, field) in [
         (json!({ "monitor": "nobody" }), "monitor"),
@@ -174,7 +227,10 @@ async fn route_test_reports_recipients_and_reasons() {
         (json!({ "verdict": "up" }), "verdict"),
         (json!({ "team": "web" }), "team"),
     ] {
-        app.post("/api/v1/routes/test", &token, body).await.assert_status(422).assert_field_error(field);
+        app.post("/api/v1/routes/test", &token, body)
+            .await
+            .assert_status(422)
+            .assert_field_error(field);
     }
 }
 
@@ -185,7 +241,10 @@ async fn routes_are_isolated_between_organisations() {
     let (_, other_token) = app.create_organisation().await;
     let channel_path = create_channel(&app, &token, "c", true).await;
     let body = json!({ "name": "r", "channels": ["c"] });
-    app.post("/api/v1/routes", &other_token, body.clone()).await.assert_status(422).assert_field_error("channels[0]");
+    app.post("/api/v1/routes", &other_token, body.clone())
+        .await
+        .assert_status(422)
+        .assert_field_error("channels[0]");
     create_channel(&app, &other_token, "c", true).await;
     create_route(&app, &other_token, body).await;
     let result = app.post("/api/v1/routes/test", &token, json!({})).await.assert_status(200).json();

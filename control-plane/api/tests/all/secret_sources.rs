@@ -36,17 +36,34 @@ async fn secret_source_is_restricted_to_allowed_directory() {
         let create = async |token: &str, file: &Path| {
             fixture.app.post("/api/v1/secrets", token, file_secret_body(file)).await
         };
-        for file in
-            [outside_file, allowed_dir.join("../other"), allowed_dir.join("link"), allowed_dir.join("missing"), allowed_dir.clone()]
-        {
-            create(&fixture.admin_token, &file).await.assert_status(422).assert_field_error("source");
+        for file in [
+            outside_file,
+            allowed_dir.join("../other"),
+            allowed_dir.join("link"),
+            allowed_dir.join("missing"),
+            allowed_dir.clone(),
+        ] {
+            create(&fixture.admin_token, &file)
+                .await
+                .assert_status(422)
+                .assert_field_error("source");
         }
 
         let (_, other_token) = fixture.app.create_organisation().await;
-        create(&other_token, &allowed_dir.join("token")).await.assert_status(422).assert_field_error("source");
+        create(&other_token, &allowed_dir.join("token"))
+            .await
+            .assert_status(422)
+            .assert_field_error("source");
         create(&fixture.admin_token, &allowed_dir.join("token")).await.assert_status(201);
-        fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "source": null })).await.assert_status(403);
-        fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "value": "c" })).await.assert_status(422).assert_field_error("value");
+        fixture
+            .patch(SECRET_PATH, &fixture.editor_token, json!({ "source": null }))
+            .await
+            .assert_status(403);
+        fixture
+            .patch(SECRET_PATH, &fixture.editor_token, json!({ "value": "c" }))
+            .await
+            .assert_status(422)
+            .assert_field_error("value");
     })
     .await;
 }
@@ -60,16 +77,22 @@ async fn last_value_is_kept_while_source_is_unavailable() {
         let shared = &fixture.app.shared;
         fs::write(&file, "first\n").unwrap();
         allow_secret_dir(&fixture, dir.path());
-        fixture.app.post("/api/v1/secrets", &fixture.admin_token, file_secret_body(&file)).await.assert_status(201);
+        fixture
+            .app
+            .post("/api/v1/secrets", &fixture.admin_token, file_secret_body(&file))
+            .await
+            .assert_status(201);
         let id = fixture.create_monitor("orders").await;
         let refresh_and_list_incidents = async || {
             run_once(shared).await.unwrap();
-            fixture.app.get("/api/v1/incidents", &fixture.editor_token).await.json()["items"].clone()
+            fixture.app.get("/api/v1/incidents", &fixture.editor_token).await.json()["items"]
+                .clone()
         };
 
         fs::write(&file, "two\nlines").unwrap();
         assert_eq!(refresh_and_list_incidents().await, json!([]));
-        let failure = fixture.app.get(SECRET_PATH, &fixture.editor_token).await.json()["failure"].to_string();
+        let failure =
+            fixture.app.get(SECRET_PATH, &fixture.editor_token).await.json()["failure"].to_string();
         assert!(failure.contains("does not suit the monitor orders"), "{failure}");
 
         fs::remove_file(&file).unwrap();
@@ -84,11 +107,22 @@ async fn last_value_is_kept_while_source_is_unavailable() {
                 (open_incidents.as_array().unwrap().len(), &open_incidents[0]["severity"]),
                 (1, &json!("warning"))
             );
-            assert!(open_incidents[0]["summary"].as_str().unwrap().contains("SHOP_TOKEN"), "{open_incidents}");
+            assert!(
+                open_incidents[0]["summary"].as_str().unwrap().contains("SHOP_TOKEN"),
+                "{open_incidents}"
+            );
         }
         assert_eq!(fixture.assigned_revision_and_token(id).await, (1, json!("first")));
-        fixture.patch(SECRET_PATH, &fixture.admin_token, json!({ "name": "shop_token" })).await.assert_status(200);
-        assert!(refresh_and_list_incidents().await[0]["summary"].as_str().unwrap().contains("shop_token"));
+        fixture
+            .patch(SECRET_PATH, &fixture.admin_token, json!({ "name": "shop_token" }))
+            .await
+            .assert_status(200);
+        assert!(
+            refresh_and_list_incidents().await[0]["summary"]
+                .as_str()
+                .unwrap()
+                .contains("shop_token")
+        );
 
         fs::write(&file, "second").unwrap();
         assert!(refresh_and_list_incidents().await[0]["resolved_at"].is_string());

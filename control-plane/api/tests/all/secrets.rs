@@ -89,24 +89,41 @@ async fn resubmitting_redacted_spec_preserves_secrets() {
     let fixture = setup(monitor_with_secrets()).await;
     let stored = fixture.stored_spec().await;
     let mut spec = fixture.redacted_spec();
-    let response = fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec.clone()).await;
+    let response =
+        fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec.clone()).await;
     assert_eq!(response.assert_status(200).json()["revision"], 1, "nothing changed");
 
     spec["interval"] = json!("30s");
-    fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec).await.assert_status(200);
+    fixture
+        .app
+        .request(Method::PUT, &fixture.path, &fixture.editor_token, spec)
+        .await
+        .assert_status(200);
     let patch = json!({"http": {"headers": {"Accept": "text/html"}, "auth": {"basic": {"password": REDACTED}}}});
-    fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.assert_status(200);
+    fixture
+        .app
+        .request(Method::PATCH, &fixture.path, &fixture.editor_token, patch)
+        .await
+        .assert_status(200);
     let mut expected = stored;
     expected["interval"] = json!("30s");
     expected["http"]["headers"]["Accept"] = json!("text/html");
     assert_eq!(fixture.stored_spec().await, expected);
 
     let patch = json!({"http": {"auth": {"basic": {"password": "another"}}}});
-    fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.assert_status(200);
+    fixture
+        .app
+        .request(Method::PATCH, &fixture.path, &fixture.editor_token, patch)
+        .await
+        .assert_status(200);
     assert_eq!(fixture.stored_spec().await["http"]["auth"]["basic"]["password"], "another");
 
     let patch = json!({"http": {"auth": {"bearer": "a-token"}}});
-    fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.assert_status(200);
+    fixture
+        .app
+        .request(Method::PATCH, &fixture.path, &fixture.editor_token, patch)
+        .await
+        .assert_status(200);
     assert_eq!(fixture.stored_spec().await["http"]["auth"], json!({"bearer": "a-token"}));
 }
 
@@ -115,8 +132,12 @@ async fn new_monitor_rejects_redacted_placeholders() {
     let fixture = setup(monitor_with_secrets()).await;
     let mut spec = fixture.redacted_spec();
     spec["name"] = json!("copy");
-    let response = fixture.app.post("/monitors", &fixture.editor_token, spec).await.assert_status(422);
-    response.assert_field_error("http.auth.basic.password").assert_field_error("target").assert_field_error("http.body");
+    let response =
+        fixture.app.post("/monitors", &fixture.editor_token, spec).await.assert_status(422);
+    response
+        .assert_field_error("http.auth.basic.password")
+        .assert_field_error("target")
+        .assert_field_error("http.body");
 }
 
 /// An editor who doesn't know a secret must not be able to redirect it to a new destination.
@@ -136,8 +157,14 @@ async fn changing_destination_requires_reentering_secrets() {
         json!({"tls": {"min_version": "1.3"}}),
         json!({"tls": {"pins": ["0".repeat(64)]}}),
     ] {
-        let response = fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, patch.clone()).await;
-        response.assert_status(422).assert_field_error("http.auth.basic.password").assert_field_error("http.headers.X-Api-Key");
+        let response = fixture
+            .app
+            .request(Method::PATCH, &fixture.path, &fixture.editor_token, patch.clone())
+            .await;
+        response
+            .assert_status(422)
+            .assert_field_error("http.auth.basic.password")
+            .assert_field_error("http.headers.X-Api-Key");
 
         let mut spec = fixture.redacted_spec();
         for (section, value) in patch.as_object().unwrap() {
@@ -148,7 +175,8 @@ async fn changing_destination_requires_reentering_secrets() {
                 _ => spec[section] = value.clone(),
             }
         }
-        let response = fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec).await;
+        let response =
+            fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec).await;
         response.assert_status(422).assert_field_error("http.auth.basic.password");
         assert_eq!(fixture.stored_spec().await, before, "{patch}");
     }
@@ -156,9 +184,17 @@ async fn changing_destination_requires_reentering_secrets() {
     // The destination can be changed if the secrets are supplied again or removed.
     let mut retargeted = monitor_with_secrets();
     retargeted["target"] = json!("https://example.org/health");
-    fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, retargeted).await.assert_status(200);
+    fixture
+        .app
+        .request(Method::PUT, &fixture.path, &fixture.editor_token, retargeted)
+        .await
+        .assert_status(200);
     let without_secrets = json!({"target": "http://example.net/", "http": {"auth": null, "headers": null, "body": null, "method": null}});
-    fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, without_secrets).await.assert_status(200);
+    fixture
+        .app
+        .request(Method::PATCH, &fixture.path, &fixture.editor_token, without_secrets)
+        .await
+        .assert_status(200);
 }
 
 #[tokio::test]
@@ -166,17 +202,31 @@ async fn webhook_token_is_redacted_and_bound_to_host() {
     let fixture = setup(json!({"name": "a", "target": "https://example.com/"})).await;
     let url = format!("https://example.com/in?token={SECRET}");
     let channel = json!({"name": "hook", "kind": "webhook", "config": {"url": url}});
-    let channel = fixture.app.post("/api/v1/channels", &fixture.editor_token, channel).await.assert_status(201).json();
+    let channel = fixture
+        .app
+        .post("/api/v1/channels", &fixture.editor_token, channel)
+        .await
+        .assert_status(201)
+        .json();
     let redacted_url = format!("https://example.com/in?token={REDACTED}");
     assert_eq!(channel["config"]["url"], redacted_url);
 
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     let same_config = json!({"config": channel["config"]});
-    fixture.app.request(Method::PATCH, &path, &fixture.editor_token, same_config).await.assert_status(200);
+    fixture
+        .app
+        .request(Method::PATCH, &path, &fixture.editor_token, same_config)
+        .await
+        .assert_status(200);
     let other_host = json!({"config": {"url": redacted_url.replace("example.com", "example.org")}});
-    let response = fixture.app.request(Method::PATCH, &path, &fixture.editor_token, other_host).await.assert_status(422);
+    let response = fixture
+        .app
+        .request(Method::PATCH, &path, &fixture.editor_token, other_host)
+        .await
+        .assert_status(422);
     response.assert_field_error("config.url");
-    let list = fixture.app.get("/api/v1/channels", &fixture.editor_token).await.assert_status(200).json();
+    let list =
+        fixture.app.get("/api/v1/channels", &fixture.editor_token).await.assert_status(200).json();
     assert!(!list.to_string().contains(SECRET), "{list}");
 }
 
@@ -185,12 +235,21 @@ async fn slack_webhook_path_is_fully_redacted() {
     let fixture = setup(json!({"name": "a", "target": "https://example.com/"})).await;
     let url = format!("https://hooks.slack.com/services/T0123/B0456/{SECRET}");
     let new_channel = json!({"name": "slack", "kind": "slack_webhook", "config": {"url": url}});
-    let channel = fixture.app.post("/api/v1/channels", &fixture.editor_token, new_channel).await.assert_status(201).json();
+    let channel = fixture
+        .app
+        .post("/api/v1/channels", &fixture.editor_token, new_channel)
+        .await
+        .assert_status(201)
+        .json();
     let redacted_url = format!("https://hooks.slack.com/{REDACTED}");
-    assert_eq!((&channel["config"]["url"], &channel["secret"]), (&json!(redacted_url), &Value::Null));
+    assert_eq!(
+        (&channel["config"]["url"], &channel["secret"]),
+        (&json!(redacted_url), &Value::Null)
+    );
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     let fetched = fixture.app.get(&path, &fixture.editor_token).await.assert_status(200).json();
-    let list = fixture.app.get("/api/v1/channels", &fixture.editor_token).await.assert_status(200).json();
+    let list =
+        fixture.app.get("/api/v1/channels", &fixture.editor_token).await.assert_status(200).json();
     for response in [&channel, &fetched, &list["items"][0]] {
         assert_eq!(
             (&response["kind"], &response["config"]["url"]),
@@ -199,8 +258,13 @@ async fn slack_webhook_path_is_fully_redacted() {
         assert!(!response.to_string().contains("T0123"), "{response}");
     }
 
-    let patch = async |body| fixture.app.request(Method::PATCH, &path, &fixture.editor_token, body).await;
-    assert_eq!(patch(fetched.clone()).await.assert_status(200).json()["revision"], 1, "nothing changed");
+    let patch =
+        async |body| fixture.app.request(Method::PATCH, &path, &fixture.editor_token, body).await;
+    assert_eq!(
+        patch(fetched.clone()).await.assert_status(200).json()["revision"],
+        1,
+        "nothing changed"
+    );
     let stored_config = async || {
         let id = fetched["id"].as_str().unwrap().parse().unwrap();
         let organisation = fixture.organisation;
@@ -219,7 +283,12 @@ async fn slack_webhook_path_is_fully_redacted() {
 
     let mut copy = fetched.clone();
     copy["name"] = json!("copy");
-    fixture.app.post("/api/v1/channels", &fixture.editor_token, copy).await.assert_status(422).assert_field_error("config.url");
+    fixture
+        .app
+        .post("/api/v1/channels", &fixture.editor_token, copy)
+        .await
+        .assert_status(422)
+        .assert_field_error("config.url");
     let new_config = json!({"url": "https://hooks.slack.com/services/T0123/B0456/other"});
     patch(json!({"config": new_config})).await.assert_status(200);
     assert_eq!(stored_config().await, new_config);

@@ -5,7 +5,7 @@ use axum::extract::ConnectInfo;
 use http::Request;
 use http::header::CONTENT_TYPE;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use serde_json::json;
 use std::net::{IpAddr, SocketAddr};
 

@@ -9,17 +9,22 @@ async fn unpublished_or_unknown_page_returns_not_found() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
     let draft = json!({ "name": "draft", "title": "Draft" });
-    let created = app.post("/api/v1/status-pages", &owner, draft.clone()).await.assert_status(201).json();
+    let created =
+        app.post("/api/v1/status-pages", &owner, draft.clone()).await.assert_status(201).json();
     for path in ["/status/draft", "/status/draft.json", "/status/nobody", "/status/draft.exe"] {
         app.get(path, "").await.assert_status(404);
     }
 
     let (_, other_token) = app.create_organisation().await;
-    app.post("/api/v1/status-pages", &other_token, draft).await.assert_status(409).assert_field_error("name");
+    app.post("/api/v1/status-pages", &other_token, draft)
+        .await
+        .assert_status(409)
+        .assert_field_error("name");
     let unknown_monitor_patch =
         json!({ "groups": [{ "name": "a", "parts": [{ "name": "b", "monitors": ["no"] }] }] });
     let path = format!("/api/v1/status-pages/{}", created["id"].as_str().unwrap());
-    let response = app.request(Method::PATCH, &path, &owner, unknown_monitor_patch).await.assert_status(422);
+    let response =
+        app.request(Method::PATCH, &path, &owner, unknown_monitor_patch).await.assert_status(422);
     response.assert_field_error("groups[0].parts[0].monitors[0]");
     app.get("/status/status.css", "").await.assert_status(200);
 }
@@ -36,7 +41,8 @@ async fn page_separates_current_status_maintenance_and_history() {
     app.post("/api/v1/status-posts", &owner, maintenance).await.assert_status(201);
 
     let incident = json!({ "page": "acme", "kind": "incident", "title": "Search was slow" });
-    let created = app.post("/api/v1/status-posts", &owner, incident).await.assert_status(201).json();
+    let created =
+        app.post("/api/v1/status-posts", &owner, incident).await.assert_status(201).json();
     let path = format!("/api/v1/status-posts/{}/updates", created["id"].as_str().unwrap());
     let invalid_update = json!({ "state": "planned", "text": "x" });
     app.post(&path, &owner, invalid_update).await.assert_status(422).assert_field_error("state");

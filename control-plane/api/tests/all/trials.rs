@@ -44,7 +44,8 @@ async fn check_results_stream_as_ndjson() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     insert_enrolled_agent(&app, organisation, "away").await;
-    let full_result = app.post("/api/v1/checks", &token, monitor_body()).await.assert_status(200).json();
+    let full_result =
+        app.post("/api/v1/checks", &token, monitor_body()).await.assert_status(200).json();
     let request = Request::post("/api/v1/checks")
         .header("authorization", format!("Bearer {token}"))
         .header("accept", "application/x-ndjson")
@@ -66,8 +67,14 @@ async fn redacted_secrets_require_monitor_id_and_same_host() {
     app.post("/api/v1/checks", &token, saved.clone()).await.assert_status(200);
     let mut other_host = saved.clone();
     other_host["target"] = json!("https://example.org/?key=__redacted__");
-    app.post("/api/v1/checks", &token, other_host).await.assert_status(422).assert_field_error("target");
+    app.post("/api/v1/checks", &token, other_host)
+        .await
+        .assert_status(422)
+        .assert_field_error("target");
     let mut without_id = saved;
     without_id.as_object_mut().unwrap().remove("id");
-    app.post("/api/v1/checks", &token, without_id).await.assert_status(422).assert_field_error("target");
+    app.post("/api/v1/checks", &token, without_id)
+        .await
+        .assert_status(422)
+        .assert_field_error("target");
 }

@@ -1,11 +1,16 @@
 //! Helpers for sign-in and invitation tests.
 
-use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 use serde_json::{Value, json};
 
 pub(crate) const NEW_PASSWORD: &str = "another long pass phrase";
 
-pub(crate) async fn sign_in(app: &TestApp, email: &str, password: &str, code: &str) -> TestResponse {
+pub(crate) async fn sign_in(
+    app: &TestApp,
+    email: &str,
+    password: &str,
+    code: &str,
+) -> TestResponse {
     let body = json!({ "email": email, "password": password, "code": code });
     app.post("/auth/login", "", body).await
 }

@@ -14,7 +14,7 @@ use hyperverge_control_base::settings::{OidcSettings, Secret, Settings};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::auth::oidc::daily;
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -73,13 +73,18 @@ async fn token_endpoint(
     let signing_input = [json!({ "alg": "HS256" }), claims]
         .map(|part| URL_SAFE_NO_PAD.encode(part.to_string()))
         .join(".");
-    let mac = Hmac::<sha2::Sha256>::new_from_slice(CLIENT_SECRET.as_bytes()).unwrap().chain_update(&signing_input);
-    let id_token = format!("{signing_input}.{}", URL_SAFE_NO_PAD.encode(mac.finalize().into_bytes()));
+    let mac = Hmac::<sha2::Sha256>::new_from_slice(CLIENT_SECRET.as_bytes())
+        .unwrap()
+        .chain_update(&signing_input);
+    let id_token =
+        format!("{signing_input}.{}", URL_SAFE_NO_PAD.encode(mac.finalize().into_bytes()));
     let response = json!({ "access_token": "a", "token_type": "Bearer", "id_token": id_token, "refresh_token": provider.refresh_token });
     (StatusCode::OK, Json(response))
 }
 
-async fn user_info_endpoint(State(provider): State<Arc<Mutex<MockProviderState>>>) -> Result<Json<Value>, StatusCode> {
+async fn user_info_endpoint(
+    State(provider): State<Arc<Mutex<MockProviderState>>>,
+) -> Result<Json<Value>, StatusCode> {
     let info = provider.lock().unwrap().user_info.clone();
     if info.is_null() { Err(StatusCode::BAD_GATEWAY) } else { Ok(Json(info)) }
 }
@@ -103,7 +108,10 @@ impl SsoFixture {
             "subject_types_supported": ["public"], "id_token_signing_alg_values_supported": ["HS256"],
         });
 
-        let provider = Arc::new(Mutex::new(MockProviderState { issuer: issuer.clone(), ..MockProviderState::default() }));
+        let provider = Arc::new(Mutex::new(MockProviderState {
+            issuer: issuer.clone(),
+            ..MockProviderState::default()
+        }));
         let routes = Router::new()
             .route("/.well-known/openid-configuration", get(Json(metadata)))
             .route("/keys", get(Json(json!({ "keys": [] }))))
@@ -111,10 +119,14 @@ impl SsoFixture {
             .route("/info", get(user_info_endpoint));
         tokio::spawn(axum::serve(listener, routes.with_state(provider.clone())).into_future());
 
-        let registered =
-            app.post("/auth/register", "", json!({ "email": OWNER_EMAIL, "password": PASSWORD })).await;
-        let organisation =
-            registered.assert_status(201).json()["organisation_id"].as_str().unwrap().parse().unwrap();
+        let registered = app
+            .post("/auth/register", "", json!({ "email": OWNER_EMAIL, "password": PASSWORD }))
+            .await;
+        let organisation = registered.assert_status(201).json()["organisation_id"]
+            .as_str()
+            .unwrap()
+            .parse()
+            .unwrap();
         let owner_token = app.login(OWNER_EMAIL).await["access_token"].as_str().unwrap().to_owned();
         let fixture = Self { app, organisation, owner_token, provider };
         fixture.configure(|oidc| {
@@ -153,17 +165,25 @@ impl SsoFixture {
 
     /// Simulates a browser visiting the authorisation `url` and returning to the callback with the
     /// cookie from `headers`.
-    pub(crate) async fn complete_sign_in(&self, url: &str, headers: &HeaderMap) -> Result<String, String> {
+    pub(crate) async fn complete_sign_in(
+        &self,
+        url: &str,
+        headers: &HeaderMap,
+    ) -> Result<String, String> {
         self.provider().nonce = query_param(url, "nonce").unwrap();
-        let path =
-            format!("/api/v1/auth/oidc/callback?code=c&state={}", query_param(url, "state").unwrap());
-        let request = Request::get(path).header(COOKIE, extract_cookie(headers)).body(Body::empty());
+        let path = format!(
+            "/api/v1/auth/oidc/callback?code=c&state={}",
+            query_param(url, "state").unwrap()
+        );
+        let request =
+            Request::get(path).header(COOKIE, extract_cookie(headers)).body(Body::empty());
         let callback = self.app.send(request.unwrap()).await.assert_status(303);
         if let Some(reason) = query_param(callback.headers[LOCATION].to_str().unwrap(), "refused") {
             return Err(reason);
         }
 
-        let request = Request::post("/api/v1/auth/refresh").header(COOKIE, extract_cookie(&callback.headers));
+        let request =
+            Request::post("/api/v1/auth/refresh").header(COOKIE, extract_cookie(&callback.headers));
         let request = request.header(CONTENT_TYPE, "application/json").body(Body::from("{}"));
         let tokens = self.app.send(request.unwrap()).await.assert_status(200).json();
         Ok(tokens["access_token"].as_str().unwrap().to_owned())
@@ -179,7 +199,8 @@ impl SsoFixture {
 
     /// Returns a user's entry in `GET /people`.
     pub(crate) async fn get_user(&self, email: &str) -> Value {
-        let users = self.app.get("/api/v1/people", &self.owner_token).await.assert_status(200).json();
+        let users =
+            self.app.get("/api/v1/people", &self.owner_token).await.assert_status(200).json();
         users["items"]
             .as_array()
             .unwrap()
@@ -216,7 +237,12 @@ impl SsoFixture {
 
     /// Returns the audit log, oldest first, with each entry formatted as `actor action subject`.
     pub(crate) async fn audit_log(&self) -> Vec<String> {
-        let log = self.app.get("/api/v1/audit-log?limit=200", &self.owner_token).await.assert_status(200).json();
+        let log = self
+            .app
+            .get("/api/v1/audit-log?limit=200", &self.owner_token)
+            .await
+            .assert_status(200)
+            .json();
         let format_entry = |entry: &Value| {
             ["actor", "action", "subject"].map(|field| entry[field].as_str().unwrap()).join(" ")
         };

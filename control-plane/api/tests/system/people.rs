@@ -2,14 +2,16 @@
 
 use crate::support::people::unlinked_user_claims;
 use crate::support::people::{NEW_PASSWORD, sign_in, token_from_link};
-use crate::support::provider::{USER_EMAIL, SsoFixture, OWNER_EMAIL, user_claims, fixture_with_sso_admin};
+use crate::support::provider::{
+    OWNER_EMAIL, SsoFixture, USER_EMAIL, fixture_with_sso_admin, user_claims,
+};
 use http::Method;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::people::second_factor::TotpSecret;
 use hyperverge_control_store::{params, second_factors};
-use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use hyperverge_test_servers::python::SmtpServer;
 use serde_json::{Value, json};
 
@@ -30,7 +32,8 @@ async fn next_subject(server: &mut SmtpServer) -> String {
 /// Enables 2FA for a user. Returns an access token and a recovery code.
 async fn enable_two_factor(app: &TestApp, email: &str) -> (String, String) {
     let token = app.login(email).await["access_token"].as_str().unwrap().to_owned();
-    let response = app.post("/api/v1/me/second-factor", &token, json!({ "password": PASSWORD })).await;
+    let response =
+        app.post("/api/v1/me/second-factor", &token, json!({ "password": PASSWORD })).await;
     let code = current_totp_code(response.assert_status(200).json()["secret"].as_str().unwrap());
     let codes = app.post("/api/v1/me/second-factor/confirm", &token, json!({ "code": code })).await;
     (token, codes.assert_status(200).json()["recovery_codes"][0].as_str().unwrap().to_owned())
@@ -43,7 +46,8 @@ async fn invitation_shows_token_owner_as_inviter() {
     let mut smtp = start_smtp_server(&app).await;
     let inviter = app.get("/api/v1/me", &owner).await.assert_status(200).json()["email"].clone();
     let token_request = json!({ "name": "onboarding", "role": "admin" });
-    let api_token = app.post("/api/v1/api-tokens", &owner, token_request).await.assert_status(201).json();
+    let api_token =
+        app.post("/api/v1/api-tokens", &owner, token_request).await.assert_status(201).json();
 
     for caller in [owner.as_str(), api_token["token"].as_str().unwrap()] {
         let invitee = json!({ "email": "ann@example.com", "role": "editor" });
@@ -56,7 +60,10 @@ async fn invitation_shows_token_owner_as_inviter() {
         for _ in 0..2 {
             let response = app.post("/api/v1/auth/invitation", "", body.clone()).await;
             let invitation = response.assert_status(200).json();
-            assert_eq!((&invitation["invited_by"], &invitation["role"]), (&inviter, &json!("editor")));
+            assert_eq!(
+                (&invitation["invited_by"], &invitation["role"]),
+                (&inviter, &json!("editor"))
+            );
         }
 
         let invitation_path = "/api/v1/people/invitations/ann@example.com";
@@ -81,12 +88,14 @@ async fn totp_and_recovery_codes_are_single_use() {
     let (id, email) = app.create_user(organisation, Role::Viewer).await;
     let token = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
     let body = json!({ "password": PASSWORD });
-    let enrolment = app.post("/api/v1/me/second-factor", &token, body).await.assert_status(200).json();
+    let enrolment =
+        app.post("/api/v1/me/second-factor", &token, body).await.assert_status(200).json();
     assert!(enrolment["qr"].as_array().unwrap().len() > 20);
     let code = current_totp_code(enrolment["secret"].as_str().unwrap());
     sign_in(&app, &email, PASSWORD, "").await.assert_status(200);
     let confirm = json!({ "code": code });
-    let codes = app.post("/api/v1/me/second-factor/confirm", &token, confirm).await.assert_status(200);
+    let codes =
+        app.post("/api/v1/me/second-factor/confirm", &token, confirm).await.assert_status(200);
     let recovery_code = codes.json()["recovery_codes"][0].as_str().unwrap().to_owned();
 
     sign_in(&app, &email, PASSWORD, "").await.assert_status(401).assert_field_error("code");
@@ -113,7 +122,9 @@ async fn password_and_two_factor_changes_send_email() {
     let (_, email) = app.create_user(organisation, Role::Viewer).await;
     let (session, recovery_code) = enable_two_factor(&app, &email).await;
     assert!(next_subject(&mut smtp).await.contains("has a second factor"));
-    app.post(DISABLE_2FA_PATH, &session, json!({ "password": PASSWORD, "code": recovery_code })).await.assert_status(204);
+    app.post(DISABLE_2FA_PATH, &session, json!({ "password": PASSWORD, "code": recovery_code }))
+        .await
+        .assert_status(204);
     assert!(next_subject(&mut smtp).await.contains("was removed"));
     app.post("/api/v1/me/password", &session, json!({ "old": PASSWORD, "new": NEW_PASSWORD }))
         .await
@@ -142,7 +153,9 @@ async fn wrong_code_throttles_all_two_factor_endpoints() {
     remove("wrong").await.assert_status(422).assert_field_error("code");
     sign_in(&app, &email, PASSWORD, &recovery_code).await.assert_status(429);
 
-    app.post("/api/v1/me/second-factor", &owner, json!({ "password": PASSWORD })).await.assert_status(200);
+    app.post("/api/v1/me/second-factor", &owner, json!({ "password": PASSWORD }))
+        .await
+        .assert_status(200);
     let confirm =
         async || app.post("/api/v1/me/second-factor/confirm", &owner, json!({ "code": "1" })).await;
     confirm().await.assert_status(422);
@@ -209,7 +222,11 @@ async fn legacy_account_links_once_and_takes_provider_role() {
     assert!(log.contains(&format!("sign-in provider changed {email}")), "{log:?}");
 
     let path = format!("{}/provider", fixture.user_path(&email).await);
-    fixture.app.request(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.assert_status(204);
+    fixture
+        .app
+        .request(Method::DELETE, &path, &fixture.owner_token, Value::Null)
+        .await
+        .assert_status(204);
     assert_eq!(fixture.role(&session).await, "");
     fixture.sign_in(unlinked_user_claims(&email, Value::Null)).await.unwrap_err();
 }
@@ -222,7 +239,11 @@ async fn sso_account_receives_no_password_reset_link() {
     let (_, legacy_email) = fixture.app.create_user(fixture.organisation, Role::Editor).await;
     fixture.execute("UPDATE users SET link_until = 1 WHERE role = 'editor'").await;
     for email in ["ann@example.com", &legacy_email] {
-        fixture.app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.assert_status(202);
+        fixture
+            .app
+            .post("/api/v1/auth/forgot", "", json!({ "email": email }))
+            .await
+            .assert_status(202);
         let text = smtp.next_email().await.text;
         assert!(text.contains("Single sign-on") && !text.contains("hvl_"), "{text}");
     }

@@ -11,7 +11,7 @@ use hyperverge_control_store::{params, status_pages};
 use hyperverge_test_fixtures::app::TestApp;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use hyperverge_test_servers::python::SmtpServer;
-use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
 use serde_json::json;
 use std::time::Duration;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -31,7 +31,12 @@ fn spawn_notifier(app: &TestApp, server: Option<&SmtpServer>) -> DropGuard {
     stop.drop_guard()
 }
 
-async fn create_page_with_subscribers(app: &TestApp, owner: &str, name: &str, addresses: &[String]) {
+async fn create_page_with_subscribers(
+    app: &TestApp,
+    owner: &str,
+    name: &str,
+    addresses: &[String],
+) {
     let page = json!({ "name": name, "title": name, "published": true });
     app.post("/api/v1/status-pages", owner, page).await.assert_status(201);
     let mut tx = app.shared.store.begin().await.unwrap();
@@ -65,7 +70,9 @@ async fn wait_for_requests(receiver: &MockReceiver, count: usize) {
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(DELIVERY_TIMEOUT, all_received).await.expect("a webhook waits for one that hangs");
+    tokio::time::timeout(DELIVERY_TIMEOUT, all_received)
+        .await
+        .expect("a webhook waits for one that hangs");
 }
 
 fn webhook_urls(receiver: &MockReceiver, count: usize) -> Vec<String> {
@@ -96,11 +103,14 @@ async fn hanging_subscribers_do_not_delay_other_pages() {
         for (owner, page) in [(&owner, "own"), (&other_owner, "other")] {
             // Use several subscribers, so that the page has to reuse its delivery slot.
             let healthy = MockReceiver::start([]).await;
-            let addresses = [webhook_urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();
+            let addresses =
+                [webhook_urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();
             create_page_with_subscribers(&app, owner, page, &addresses).await;
             publish_post(&app, owner, page).await;
             wait_for_requests(&healthy, 3).await;
-            let email = tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email()).await.expect("a mail waits");
+            let email = tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email())
+                .await
+                .expect("a mail waits");
             assert_eq!(email.to, format!("{page}@example.com"));
         }
     })
@@ -122,7 +132,9 @@ async fn subscriber_emails_respect_daily_limit() {
         create_page_with_subscribers(&app, &owner, "a", &addresses).await;
         publish_post(&app, &owner, "a").await;
         for _ in 0..2 {
-            tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email()).await.expect("a mail within the budget");
+            tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email())
+                .await
+                .expect("a mail within the budget");
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();
@@ -132,7 +144,9 @@ async fn subscriber_emails_respect_daily_limit() {
         tx.execute("UPDATE bulk_mails SET sent_at = sent_at - 86400000", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
         app.shared.wake.notify_subscriber_queues();
-        tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email()).await.expect("the third mail on the next day");
+        tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email())
+            .await
+            .expect("the third mail on the next day");
     })
     .await;
 }
@@ -152,7 +166,8 @@ async fn hanging_subscribers_leave_smtp_connection_for_alerts() {
 
     let channel =
         json!({ "name": "mail", "kind": "email", "config": { "to": ["ann@example.com"] } });
-    let id = app.post("/api/v1/channels", &owner, channel).await.assert_status(201).json()["id"].clone();
+    let id =
+        app.post("/api/v1/channels", &owner, channel).await.assert_status(201).json()["id"].clone();
     let path = format!("/api/v1/channels/{}/test", id.as_str().unwrap());
     let result = app.post(&path, &owner, json!(null)).await.assert_status(200).json();
     assert!(result.to_string().contains(r#""accepted":true"#), "{result}");
@@ -162,11 +177,19 @@ async fn hanging_subscribers_leave_smtp_connection_for_alerts() {
 async fn failing_subscribers_do_not_delay_healthy_subscribers() {
     let app = TestApp::new().await;
     let _notifier = spawn_notifier(&app, None);
-    let failing =
-        MockReceiver::start([vec![MockResponse::Disconnect; 20], vec![MockResponse::Hang; 100]].concat()).await;
+    let failing = MockReceiver::start(
+        [vec![MockResponse::Disconnect; 20], vec![MockResponse::Hang; 100]].concat(),
+    )
+    .await;
     let healthy = MockReceiver::start([]).await;
     let (_, owner) = app.create_organisation().await;
-    create_page_with_subscribers(&app, &owner, "a", &[webhook_urls(&failing, 20), webhook_urls(&healthy, 1)].concat()).await;
+    create_page_with_subscribers(
+        &app,
+        &owner,
+        "a",
+        &[webhook_urls(&failing, 20), webhook_urls(&healthy, 1)].concat(),
+    )
+    .await;
     publish_post(&app, &owner, "a").await;
 
     let all_failed = async {

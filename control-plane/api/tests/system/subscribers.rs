@@ -7,7 +7,7 @@ use hyperverge_control_base::roles::Roles;
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_scheduler::{TaskContext, table};
 use hyperverge_control_services::notify;
-use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 use hyperverge_test_servers::python::{ReceivedEmail, SmtpServer};
 use hyperverge_test_servers::receiver::MockReceiver;
 use serde_json::{Value, json};
@@ -44,7 +44,9 @@ async fn submit_form(app: &TestApp, path: &str, form: &str) -> TestResponse {
 /// Finds the first link in `text` that contains `pattern`, and returns its path.
 fn find_link_path(text: &str, pattern: &str) -> String {
     let mut words = text.split(|c: char| c.is_whitespace() || "\"<>".contains(c));
-    let url = words.find(|candidate| candidate.starts_with("https://hv.example") && candidate.contains(pattern));
+    let url = words.find(|candidate| {
+        candidate.starts_with("https://hv.example") && candidate.contains(pattern)
+    });
     let url = url.unwrap_or_else(|| panic!("no {pattern} in {text}"));
     url.strip_prefix("https://hv.example").unwrap().to_owned()
 }
@@ -82,16 +84,23 @@ async fn email_subscriber_confirms_receives_updates_and_unsubscribes() {
     let (app, owner, stop) = setup_status_page(&server).await;
     let form = app.get("/status/shop/subscribe", "").await.assert_status(200).text;
     assert!(form.contains("name=\"address\"") && !form.contains("<b>Shop"), "{form}");
-    let rejected = submit_form(&app, "/status/shop/subscribe", "address=ann").await.assert_status(422);
+    let rejected =
+        submit_form(&app, "/status/shop/subscribe", "address=ann").await.assert_status(422);
     assert!(rejected.text.contains("neither an e-mail address nor a URL"), "{}", rejected.text);
 
-    submit_form(&app, "/status/shop/subscribe", "address=Ann%40Example.com").await.assert_status(200);
+    submit_form(&app, "/status/shop/subscribe", "address=Ann%40Example.com")
+        .await
+        .assert_status(200);
     let confirmation_email = server.next_email().await;
     assert_eq!(confirmation_email.to, "ann@example.com");
     let confirm_path = find_link_path(&confirmation_email.text, "/confirm/");
     assert!(app.get(&confirm_path, "").await.assert_status(200).text.contains("<button>Confirm"));
     let subscribers_path = "/api/v1/status-subscribers";
-    assert_eq!(app.get(subscribers_path, &owner).await.json()["items"], json!([]), "a scanner looked");
+    assert_eq!(
+        app.get(subscribers_path, &owner).await.json()["items"],
+        json!([]),
+        "a scanner looked"
+    );
     submit_form(&app, &confirm_path, "").await.assert_status(200);
     submit_form(&app, &confirm_path, "").await.assert_status(200);
     let subscribers = app.get(subscribers_path, &owner).await.json();
@@ -101,11 +110,7 @@ async fn email_subscriber_confirms_receives_updates_and_unsubscribes() {
     let post = post_incident(&app, &owner, "Search is slow").await;
     let email = server.next_email().await;
     assert_eq!(header(&email, "subject"), format!("{TITLE}: Search is slow. Looking into it"));
-    assert!(
-        email.text.contains("at <it>.") && email.text.contains("Search"),
-        "{}",
-        email.text
-    );
+    assert!(email.text.contains("at <it>.") && email.text.contains("Search"), "{}", email.text);
     assert!(email.html.contains("&lt;it&gt;"), "{}", email.html);
     assert_eq!(header(&email, "list-unsubscribe-post"), "List-Unsubscribe=One-Click");
 
@@ -114,11 +119,7 @@ async fn email_subscriber_confirms_receives_updates_and_unsubscribes() {
         json!({ "state": "over", "text": "It is **fast** again. [Why](https://a.example/why)" });
     app.post(&updates_path, &owner, resolution).await.assert_status(200);
     let email = server.next_email().await;
-    assert!(
-        email.text.contains("It is fast again. Why (https://a.example/why)"),
-        "{}",
-        email.text
-    );
+    assert!(email.text.contains("It is fast again. Why (https://a.example/why)"), "{}", email.text);
     assert!(email.html.contains(r#"href="https://a.example/why">Why</a>"#), "{}", email.html);
 
     post_cancelled_maintenance(&app, &owner).await;
@@ -126,14 +127,25 @@ async fn email_subscriber_confirms_receives_updates_and_unsubscribes() {
 
     // Unsubscribe the way an email client does, using the one-click `List-Unsubscribe` link.
     let unsubscribe_path = find_link_path(header(&email, "list-unsubscribe"), "/unsubscribe/");
-    assert!(app.get(&unsubscribe_path, "").await.assert_status(200).text.contains("<button>Unsubscribe"));
-    assert_eq!(app.get(subscribers_path, &owner).await.json()["items"].as_array().unwrap().len(), 1);
+    assert!(
+        app.get(&unsubscribe_path, "")
+            .await
+            .assert_status(200)
+            .text
+            .contains("<button>Unsubscribe")
+    );
+    assert_eq!(
+        app.get(subscribers_path, &owner).await.json()["items"].as_array().unwrap().len(),
+        1
+    );
     submit_form(&app, &unsubscribe_path, "List-Unsubscribe=One-Click").await.assert_status(200);
     assert_eq!(app.get(subscribers_path, &owner).await.json()["items"], json!([]));
 
     post_incident(&app, &owner, "Another one").await;
     // The next email must go to the new subscriber, not to the unsubscribed address.
-    submit_form(&app, "/status/shop/subscribe", "address=ben%40example.com").await.assert_status(200);
+    submit_form(&app, "/status/shop/subscribe", "address=ben%40example.com")
+        .await
+        .assert_status(200);
     assert_eq!(server.next_email().await.to, "ben@example.com");
     stop.cancel();
 }
@@ -147,7 +159,13 @@ async fn webhook_subscriber_receives_updates_as_json() {
     submit_form(&app, "/status/shop/subscribe", &address).await.assert_status(200);
     let confirmation = wait_for_request(&receiver, 0).await;
     assert_eq!(confirmation["type"], "status.confirm");
-    submit_form(&app, &find_link_path(confirmation["confirm_url"].as_str().unwrap(), "/confirm/"), "").await.assert_status(200);
+    submit_form(
+        &app,
+        &find_link_path(confirmation["confirm_url"].as_str().unwrap(), "/confirm/"),
+        "",
+    )
+    .await
+    .assert_status(200);
 
     post_incident(&app, &owner, "Search is slow").await;
     let notification = wait_for_request(&receiver, 1).await;
@@ -160,9 +178,13 @@ async fn webhook_subscriber_receives_updates_as_json() {
 
     post_cancelled_maintenance(&app, &owner).await;
     assert_eq!(wait_for_request(&receiver, 2).await["update"]["cancelled"], true);
-    submit_form(&app, &find_link_path(notification["unsubscribe_url"].as_str().unwrap(), "/unsubscribe/"), "")
-        .await
-        .assert_status(200);
+    submit_form(
+        &app,
+        &find_link_path(notification["unsubscribe_url"].as_str().unwrap(), "/unsubscribe/"),
+        "",
+    )
+    .await
+    .assert_status(200);
     stop.cancel();
 }
 
@@ -170,15 +192,20 @@ async fn webhook_subscriber_receives_updates_as_json() {
 async fn forged_or_mismatched_subscription_links_are_rejected() {
     let mut server = SmtpServer::start().await;
     let (app, _, stop) = setup_status_page(&server).await;
-    submit_form(&app, "/status/shop/subscribe", "address=ann%40example.com").await.assert_status(200);
+    submit_form(&app, "/status/shop/subscribe", "address=ann%40example.com")
+        .await
+        .assert_status(200);
     let confirm_path = find_link_path(&server.next_email().await.text, "/confirm/");
     let wrong_page = confirm_path.replace("/shop/", "/other/");
     let wrong_action = confirm_path.replace("/confirm/", "/unsubscribe/");
-    for path in [&wrong_page, &wrong_action, "/status/shop/confirm/x", "/status/shop/unsubscribe/x"] {
+    for path in [&wrong_page, &wrong_action, "/status/shop/confirm/x", "/status/shop/unsubscribe/x"]
+    {
         let page = submit_form(&app, path, "").await.assert_status(410);
         assert!(page.text.contains("<h1>This link no longer works</h1>"), "{}", page.text);
     }
-    submit_form(&app, "/status/nobody/subscribe", "address=ann%40example.com").await.assert_status(404);
+    submit_form(&app, "/status/nobody/subscribe", "address=ann%40example.com")
+        .await
+        .assert_status(404);
     stop.cancel();
 }
 
@@ -191,10 +218,16 @@ async fn page_supports_custom_domain_and_network_allowlist() {
     let created = app.post("/api/v1/status-pages", &owner, page).await.assert_status(201).json();
     assert_eq!(created["host"], "status.example.com");
     let duplicate_host = json!({ "name": "b", "title": "B", "host": "status.example.com" });
-    app.post("/api/v1/status-pages", &owner, duplicate_host).await.assert_status(422).assert_field_error("host");
+    app.post("/api/v1/status-pages", &owner, duplicate_host)
+        .await
+        .assert_status(422)
+        .assert_field_error("host");
     for invalid_host in ["localhost", "192.0.2.1", "status.example.com:8080"] {
         let body = json!({ "name": "b", "title": "B", "host": invalid_host });
-        app.post("/api/v1/status-pages", &owner, body).await.assert_status(422).assert_field_error("host");
+        app.post("/api/v1/status-pages", &owner, body)
+            .await
+            .assert_status(422)
+            .assert_field_error("host");
     }
 
     // Run the background task that each control plane uses to refresh status pages every few
@@ -223,7 +256,9 @@ async fn page_supports_custom_domain_and_network_allowlist() {
     refresh_task.await.unwrap();
 
     let restricted_page = |networks: Value| json!({ "name": "staff", "title": "Staff", "published": true, "networks": networks });
-    app.post("/api/v1/status-pages", &owner, restricted_page(json!(["10.0.0.0/8"]))).await.assert_status(201);
+    app.post("/api/v1/status-pages", &owner, restricted_page(json!(["10.0.0.0/8"])))
+        .await
+        .assert_status(201);
     for path in ["/status/staff", "/status/staff.json", "/status/staff/subscribe"] {
         app.get(path, "").await.assert_status(404);
     }

@@ -71,7 +71,11 @@ pub fn load(
     let dir = settings.keys_dir();
     if !assignment.is_inline(&settings.keys) && !dir.join(PUBLIC_KEY_FILE).exists() {
         let seeds = read_seeds(settings, assignment)?;
-        create_if_absent(&dir.join(PUBLIC_KEY_FILE), &KeyFile::for_public_keys(&seeds).text, 0o644)?;
+        create_if_absent(
+            &dir.join(PUBLIC_KEY_FILE),
+            &KeyFile::for_public_keys(&seeds).text,
+            0o644,
+        )?;
     }
     Ok(keys)
 }
@@ -95,10 +99,10 @@ pub fn read_seeds(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFi
 
     let path = settings.keys_dir().join(kind.file_name());
     let (location, text) = if kind.is_inline(key_settings) {
-(format!("keys.{kind}"), kind.inline_value(key_settings).expose().to_owned())
-} else {
-(path.display().to_string(), read_private_file(path)?)
-};
+        (format!("keys.{kind}"), kind.inline_value(key_settings).expose().to_owned())
+    } else {
+        (path.display().to_string(), read_private_file(path)?)
+    };
     kind.parse(&text).ok_or(KeyFileError::Format { location, rule: kind.format_hint() })
 }
 
@@ -113,9 +117,16 @@ fn load_ring(
     }
 
     let dir = settings.keys_dir();
-    if on_missing == OnMissingKey::Create && !kind.is_inline(&settings.keys) && !dir.join(kind.file_name()).exists() {
+    if on_missing == OnMissingKey::Create
+        && !kind.is_inline(&settings.keys)
+        && !dir.join(kind.file_name()).exists()
+    {
         create_private_dir(&dir)?;
-        create_if_absent(&dir.join(kind.file_name()), &kind.encode(&[clock::rng().random()]), 0o600)?;
+        create_if_absent(
+            &dir.join(kind.file_name()),
+            &kind.encode(&[clock::rng().random()]),
+            0o600,
+        )?;
     }
     Ok(KeyRing::from_seeds(kind, &read_seeds(settings, kind)?))
 }
@@ -127,7 +138,11 @@ fn public_assignment_keys(settings: &Settings) -> Result<Vec<Key>, KeyFileError>
     if path.exists() && !kind.is_inline(&settings.keys) {
         let text = fs::read_to_string(&path).map_err(|error| io_error(&path, error))?;
         let keys = parse_hex_keys(&text).and_then(|raw| identity::public_keys(&raw));
-        return Ok(keys.ok_or(format_error(INVALID_PUBLIC_KEY_MESSAGE))?.into_iter().map(Key::from_public_key).collect());
+        return Ok(keys
+            .ok_or(format_error(INVALID_PUBLIC_KEY_MESSAGE))?
+            .into_iter()
+            .map(Key::from_public_key)
+            .collect());
     }
 
     let seeds = read_seeds(settings, kind).map_err(|error| match error {
@@ -161,8 +176,12 @@ fn derive_session_seed(secret: &Secret) -> Seed {
 fn create_if_absent(path: &Path, text: &str, mode: u32) -> Result<(), KeyFileError> {
     let temp_path = path.with_extension(format!("draft-{}", std::process::id()));
     let write = || -> io::Result<()> {
-        let mut file =
-            OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&temp_path)?;
+        let mut file = OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(mode)
+            .open(&temp_path)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
         let linked = fs::hard_link(&temp_path, path);

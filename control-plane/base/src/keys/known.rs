@@ -55,9 +55,13 @@ impl Fingerprints {
     }
 
     /// Returns the agent-facing key kinds whose current key is not trusted by this set.
-    pub fn missing_kinds<'a>(&'a self, known: &'a [KnownKey]) -> impl Iterator<Item = KeyKind> + 'a {
-        let required =
-            known.iter().filter(|key| key.state == KeyState::Current && key.kind.is_used_by_agents());
+    pub fn missing_kinds<'a>(
+        &'a self,
+        known: &'a [KnownKey],
+    ) -> impl Iterator<Item = KeyKind> + 'a {
+        let required = known
+            .iter()
+            .filter(|key| key.state == KeyState::Current && key.kind.is_used_by_agents());
         required.filter(|key| !self.trusts(&key.fingerprint)).map(|key| key.kind)
     }
 }

@@ -74,7 +74,9 @@ impl StagedWrappingKey {
         }
 
         let dir = settings.keys_dir();
-        fs::File::open(&dir).and_then(|dir| dir.sync_all()).map_err(|error| io_error(&dir, error))?;
+        fs::File::open(&dir)
+            .and_then(|dir| dir.sync_all())
+            .map_err(|error| io_error(&dir, error))?;
         Ok(true)
     }
 }

@@ -70,7 +70,8 @@ impl KeyRing {
         extra: Option<&Self>,
         known: impl Iterator<Item = &'k KnownKey>,
     ) -> Result<Self, &'k KnownKey> {
-        let available_keys = || self.keys.iter().chain(extra.into_iter().flat_map(|ring| &ring.keys));
+        let available_keys =
+            || self.keys.iter().chain(extra.into_iter().flat_map(|ring| &ring.keys));
         let mut ring = Self::new(Vec::new());
 
         for expected in known {

@@ -44,7 +44,11 @@ impl Keys {
     ///
     /// This uses the oldest wrapping key, so the result is stable until that key is retired.
     pub fn keyed_hash(&self, purpose: &[u8], plaintext: &[u8]) -> [u8; 32] {
-        keyed_hash(&self.rings()[KeyKind::Wrapping].oldest().seed.expect(MISSING_KEY_MESSAGE), purpose, plaintext)
+        keyed_hash(
+            &self.rings()[KeyKind::Wrapping].oldest().seed.expect(MISSING_KEY_MESSAGE),
+            purpose,
+            plaintext,
+        )
     }
 
     /// Decrypts the output of [`Self::encrypt`], trying every wrapping key that is not retired.
@@ -52,8 +56,11 @@ impl Keys {
     pub fn decrypt(&self, aad: &[u8], ciphertext: &[u8]) -> Result<Vec<u8>, DecryptError> {
         let rings = self.rings();
         let mut seeds = rings[KeyKind::Wrapping].keys.iter().filter_map(|key| key.seed);
-        let error =
-            if ciphertext.first() == Some(&SCHEME_VERSION) { DecryptError::AuthenticationFailed } else { DecryptError::UnknownScheme };
+        let error = if ciphertext.first() == Some(&SCHEME_VERSION) {
+            DecryptError::AuthenticationFailed
+        } else {
+            DecryptError::UnknownScheme
+        };
         seeds.find_map(|key| decrypt(&key, aad, ciphertext).ok()).ok_or(error)
     }
 
@@ -81,7 +88,8 @@ pub fn encrypt(key: &[u8; 32], aad: &[u8], plaintext: &[u8], rng: &mut impl Cryp
 
 pub fn decrypt(key: &[u8; 32], aad: &[u8], encrypted: &[u8]) -> Result<Vec<u8>, DecryptError> {
     let rest = encrypted.strip_prefix(&[SCHEME_VERSION]).ok_or(DecryptError::UnknownScheme)?;
-    let (nonce, ciphertext) = rest.split_at_checked(NONCE_BYTES).ok_or(DecryptError::AuthenticationFailed)?;
+    let (nonce, ciphertext) =
+        rest.split_at_checked(NONCE_BYTES).ok_or(DecryptError::AuthenticationFailed)?;
     XChaCha20Poly1305::new(key.into())
         .decrypt(XNonce::from_slice(nonce), Payload { msg: ciphertext, aad })
         .map_err(|_| DecryptError::AuthenticationFailed)
@@ -97,8 +105,14 @@ mod tests {
         let encrypted = encrypt(&[1; 32], b"channel/1", b"whsec_x", &mut rng);
         assert_ne!(encrypted, encrypt(&[1; 32], b"channel/1", b"whsec_x", &mut rng));
         assert_eq!(decrypt(&[1; 32], b"channel/1", &encrypted), Ok(b"whsec_x".to_vec()));
-        assert_eq!(decrypt(&[1; 32], b"channel/2", &encrypted), Err(DecryptError::AuthenticationFailed));
-        assert_eq!(decrypt(&[2; 32], b"channel/1", &encrypted), Err(DecryptError::AuthenticationFailed));
+        assert_eq!(
+            decrypt(&[1; 32], b"channel/2", &encrypted),
+            Err(DecryptError::AuthenticationFailed)
+        );
+        assert_eq!(
+            decrypt(&[2; 32], b"channel/1", &encrypted),
+            Err(DecryptError::AuthenticationFailed)
+        );
         for len in 0..encrypted.len() {
             assert!(decrypt(&[1; 32], b"channel/1", &encrypted[..len]).is_err());
         }

@@ -4,7 +4,8 @@ use super::ring::Key;
 use super::{Fingerprints, KeyKind, Keys};
 use ed25519_dalek::{SigningKey, VerifyingKey};
 
-const MISSING_KEY_MESSAGE: &str = "every process has a link key, a session key and a public assignment key";
+const MISSING_KEY_MESSAGE: &str =
+    "every process has a link key, a session key and a public assignment key";
 
 /// The public keys to embed in an enrolment token.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! Updates the settings with the addresses that the process actually bound.
 
-use super::{Settings, SettingSources};
+use super::{SettingSources, Settings};
 use crate::one_host::{SingleHostSetup, outbound_ip};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -24,7 +24,8 @@ impl BoundAddresses {
             let single_host = SingleHostSetup::detect(&settings);
             let saved_url = single_host.as_ref().and_then(SingleHostSetup::public_url);
             let uses_tls = !settings.server.tls_cert.is_empty();
-            let infer_url = || infer_public_url(self.server, uses_tls, single_host.and_then(|_| outbound_ip()));
+            let infer_url =
+                || infer_public_url(self.server, uses_tls, single_host.and_then(|_| outbound_ip()));
             settings.server.public_url = saved_url.unwrap_or_else(infer_url);
             settings.server.is_url_guessed = true;
         }

@@ -4,7 +4,7 @@
 //! startup is never rejected at run time.
 
 use super::postgres_urls;
-use super::{Settings, SettingSources, parse_origin};
+use super::{SettingSources, Settings, parse_origin};
 use crate::limits::{MAX_CORS_ORIGINS, MAX_PAGE_HOSTS, MAX_TRUSTED_PROXIES};
 use hyperverge_protocol::egress::{Cidr, parse_endpoint, parse_url};
 use sqlx::sqlite::SqliteConnectOptions;
@@ -70,18 +70,32 @@ pub(super) fn validate(settings: &Settings, sources: &SettingSources) -> Vec<Inv
 }
 
 fn validate_server_and_link(settings: &Settings, validator: &mut Validator<'_>) {
-    const INVALID_ADDRESS_MESSAGE: &str = "must be an address and a port, such as 127.0.0.1:4000 or [::]:4000";
+    const INVALID_ADDRESS_MESSAGE: &str =
+        "must be an address and a port, such as 127.0.0.1:4000 or [::]:4000";
     let server = &settings.server;
-    validator.require(server.listen.parse::<SocketAddr>().is_ok(), "server.listen", INVALID_ADDRESS_MESSAGE);
-    validator.require(settings.link.listen.parse::<SocketAddr>().is_ok(), "link.listen", INVALID_ADDRESS_MESSAGE);
+    validator.require(
+        server.listen.parse::<SocketAddr>().is_ok(),
+        "server.listen",
+        INVALID_ADDRESS_MESSAGE,
+    );
+    validator.require(
+        settings.link.listen.parse::<SocketAddr>().is_ok(),
+        "link.listen",
+        INVALID_ADDRESS_MESSAGE,
+    );
 
     let url = Url::parse(&server.public_url).ok();
-    let is_valid = url.is_some_and(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
+    let is_valid =
+        url.is_some_and(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
     validator.require(is_valid, "server.public_url", "must be an http or https URL");
 
     for address in &settings.link.advertise {
         let is_valid = is_host_and_port(address);
-        validator.require(is_valid, "link.advertise", format!("must be host:port, not {address:?}"));
+        validator.require(
+            is_valid,
+            "link.advertise",
+            format!("must be host:port, not {address:?}"),
+        );
     }
     validator.require(
         settings.link.advertise.len() <= 16,

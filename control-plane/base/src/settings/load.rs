@@ -1,7 +1,7 @@
 //! Loads settings from the configuration file and environment, tracking where each value came from.
 
-use super::error::{MAX_FILE_BYTES, LoadError, SECRET_KEYS};
-use super::{ReadSecret, ServerSettings, InvalidSetting, Settings, check, managed, postgres_urls};
+use super::error::{LoadError, MAX_FILE_BYTES, SECRET_KEYS};
+use super::{InvalidSetting, ReadSecret, ServerSettings, Settings, check, managed, postgres_urls};
 use crate::one_host::SingleHostSetup;
 use hyperverge_protocol::settings::{ENV_PREFIX, Override, SettingsError, merge_layers};
 use std::collections::BTreeMap;
@@ -45,10 +45,10 @@ impl LoadedSettings {
     /// Returns the settings, or all of the errors if there were any.
     pub fn into_result(self) -> Result<(Settings, SettingSources), LoadError> {
         if self.errors.is_empty() {
-Ok((self.settings, self.sources))
-} else {
-Err(LoadError::Multiple(self.errors))
-}
+            Ok((self.settings, self.sources))
+        } else {
+            Err(LoadError::Multiple(self.errors))
+        }
     }
 }
 
@@ -95,7 +95,8 @@ impl ConfigLoader {
         let mut overrides = environment_overrides(&self.environment, &mut errors);
         overrides.extend_from_slice(&self.flags);
 
-        let file_name = self.file.as_ref().map_or_else(String::new, |path| path.display().to_string());
+        let file_name =
+            self.file.as_ref().map_or_else(String::new, |path| path.display().to_string());
         let layered = merge_layers::<Settings>(&file_name, text.as_deref(), &overrides);
         errors.extend(layered.problems.into_iter().map(LoadError::from));
         let is_syntax_error =
@@ -120,10 +121,14 @@ impl ConfigLoader {
                     .map_err(|error| format!("cannot be read from {source}: {error}"))
             });
             match value {
-                Ok(value) => overrides.push(Override::new(key, value.trim(), sources.location(key))),
-                Err(rule) => {
-                    secret_errors.push(InvalidSetting { location: sources.location(key).to_owned(), key, rule })
+                Ok(value) => {
+                    overrides.push(Override::new(key, value.trim(), sources.location(key)))
                 }
+                Err(rule) => secret_errors.push(InvalidSetting {
+                    location: sources.location(key).to_owned(),
+                    key,
+                    rule,
+                }),
             }
             settings = merge_layers(&file_name, text.as_deref(), &overrides).settings;
         }
@@ -148,7 +153,8 @@ impl ConfigLoader {
         }
 
         let mut validation_errors = check::validate(&settings, &sources);
-        validation_errors.retain(|problem| secret_errors.iter().all(|other| other.key != problem.key));
+        validation_errors
+            .retain(|problem| secret_errors.iter().all(|other| other.key != problem.key));
         errors.extend(secret_errors.into_iter().chain(validation_errors).map(LoadError::from));
         Ok(LoadedSettings { settings, sources, errors })
     }
@@ -156,7 +162,11 @@ impl ConfigLoader {
 
 /// Applies the defaults for a single-host installation, which users and agents reach without a
 /// reverse proxy.
-fn apply_single_host_defaults(host: &SingleHostSetup, server: &mut ServerSettings, sources: &SettingSources) {
+fn apply_single_host_defaults(
+    host: &SingleHostSetup,
+    server: &mut ServerSettings,
+    sources: &SettingSources,
+) {
     if !sources.is_set("server.listen") {
         "0.0.0.0:4000".clone_into(&mut server.listen);
     }
@@ -177,7 +187,8 @@ fn trim_whitespace(settings: &mut Settings) {
         &mut mail.from,
         &mut log.level,
     ];
-    for text in scalar_values.into_iter().chain(&mut link.advertise).chain(&mut server.cors_origins) {
+    for text in scalar_values.into_iter().chain(&mut link.advertise).chain(&mut server.cors_origins)
+    {
         *text = text.trim().to_owned();
     }
 }
@@ -212,7 +223,8 @@ fn environment_overrides(
     }
 
     for (name, text) in environment {
-        let stem = name.strip_suffix("_FILE").filter(|_| has_env_prefix(name) && name != CA_FILE_ENV_VAR);
+        let stem =
+            name.strip_suffix("_FILE").filter(|_| has_env_prefix(name) && name != CA_FILE_ENV_VAR);
         let parsed = Override::from_env(stem.unwrap_or(name), text);
         match (parsed, stem) {
             (Some(entry), None) => overrides.push(entry),

@@ -35,8 +35,12 @@ impl MailSettings {
             _ => (u32::MAX, u32::MAX),
         };
 
-        let or_default = |configured: u32, fallback: u32| if configured == 0 { fallback } else { configured };
-        let budget = (or_default(self.bulk_per_minute, defaults.0), or_default(self.bulk_per_day, defaults.1));
+        let or_default =
+            |configured: u32, fallback: u32| if configured == 0 { fallback } else { configured };
+        let budget = (
+            or_default(self.bulk_per_minute, defaults.0),
+            or_default(self.bulk_per_day, defaults.1),
+        );
         (budget != (u32::MAX, u32::MAX)).then_some(budget)
     }
 }
@@ -71,7 +75,11 @@ pub(super) fn validate(mail: &MailSettings, oauth: &OauthSettings, validator: &m
     let server = SmtpServer::parse(mail.smtp_url.expose());
     validator.require_ok(server.as_ref(), "mail.smtp_url");
     let from = mail.from.parse::<lettre::message::Mailbox>();
-    validator.require(from.is_ok(), "mail.from", "must be a mail address, such as Name <name@host>");
+    validator.require(
+        from.is_ok(),
+        "mail.from",
+        "must be a mail address, such as Name <name@host>",
+    );
     validator.require_range(mail.connections, 1, 100, "mail.connections");
 
     if oauth.token_url.is_empty() {

@@ -3,7 +3,7 @@
 
 use super::Settings;
 use super::error::SECRET_KEYS;
-use hyperverge_control_core::secrets::source::{SecretManagerKind, ParseSourceError, SecretSource};
+use hyperverge_control_core::secrets::source::{ParseSourceError, SecretManagerKind, SecretSource};
 use serde_json::json;
 
 /// A callback that fetches a secret using the secret managers in the given settings, or returns an

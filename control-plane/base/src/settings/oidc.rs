@@ -72,30 +72,54 @@ impl OidcSettings {
     /// Returns the access policy defined by these settings.
     pub fn policy(&self) -> AccessPolicy {
         AccessPolicy {
-            group_roles: self.groups.iter().filter_map(|entry| parse_group_mapping(entry)).collect(),
+            group_roles: self
+                .groups
+                .iter()
+                .filter_map(|entry| parse_group_mapping(entry))
+                .collect(),
             default_role: parse_role(&self.default_role),
-            allowed_domains: self.allowed_domains.iter().map(|entry| normalise_domain(entry)).collect(),
+            allowed_domains: self
+                .allowed_domains
+                .iter()
+                .map(|entry| normalise_domain(entry))
+                .collect(),
             needs_hosted_domain: self.issuer == GOOGLE_ISSUER,
         }
     }
 
     pub(super) fn validate(&self, validator: &mut Validator<'_>) {
         if !self.issuer.is_empty() {
-            validator.require_ok(parse_url(&self.issuer).map_err(|rule| rule.to_string()), "oidc.issuer");
+            validator.require_ok(
+                parse_url(&self.issuer).map_err(|rule| rule.to_string()),
+                "oidc.issuer",
+            );
         }
 
-        let is_default_role_valid = self.default_role.is_empty() || parse_role(&self.default_role).is_some();
-        validator.require(is_default_role_valid, "oidc.default_role", "must be viewer, editor, admin or owner");
+        let is_default_role_valid =
+            self.default_role.is_empty() || parse_role(&self.default_role).is_some();
+        validator.require(
+            is_default_role_valid,
+            "oidc.default_role",
+            "must be viewer, editor, admin or owner",
+        );
         let are_groups_valid = self.groups.iter().all(|entry| parse_group_mapping(entry).is_some());
         validator.require(are_groups_valid, "oidc.groups", "must be entries such as \"ops=admin\"");
 
         for entry in &self.allowed_domains {
             let rule = format!("must be domains such as \"example.com\", not {entry:?}");
-            validator.require(is_valid_domain(&normalise_domain(entry)), "oidc.allowed_domains", rule);
+            validator.require(
+                is_valid_domain(&normalise_domain(entry)),
+                "oidc.allowed_domains",
+                rule,
+            );
         }
 
         let has_sign_in_method = self.passwords || !self.issuer.is_empty();
-        validator.require(has_sign_in_method, "oidc.passwords", "may be false only with oidc.issuer");
+        validator.require(
+            has_sign_in_method,
+            "oidc.passwords",
+            "may be false only with oidc.issuer",
+        );
 
         for entry in &self.parameters {
             let name = entry.split_once('=').map(|(name, _)| name.trim());

@@ -10,7 +10,10 @@ const SSL_MODE_PARAMS: [&str; 2] = ["sslmode", "ssl-mode"];
 const ROOT_CERT_PARAMS: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 
 /// Adjusts `options`, which must have been parsed from `url`, to match libpq's TLS behaviour.
-pub(super) fn apply_libpq_semantics(options: PgConnectOptions, url: &str) -> sqlx::Result<PgConnectOptions> {
+pub(super) fn apply_libpq_semantics(
+    options: PgConnectOptions,
+    url: &str,
+) -> sqlx::Result<PgConnectOptions> {
     let mode = options.get_ssl_mode();
     let root_cert = connection_param(url, &ROOT_CERT_PARAMS, "PGSSLROOTCERT");
     let has_mode = connection_param(url, &SSL_MODE_PARAMS, "PGSSLMODE").is_some();
@@ -50,7 +53,8 @@ pub(super) fn needs_root_cert(url: &str) -> bool {
 fn connection_param(url: &str, names: &[&str], env_var: &str) -> Option<String> {
     let url = Url::parse(url).ok()?;
     let url_param = url.query_pairs().filter(|(name, _)| names.contains(&&**name)).last();
-    let value = url_param.map(|(_, value)| value.into_owned()).or_else(|| std::env::var(env_var).ok());
+    let value =
+        url_param.map(|(_, value)| value.into_owned()).or_else(|| std::env::var(env_var).ok());
     value.filter(|value| !value.is_empty())
 }
 

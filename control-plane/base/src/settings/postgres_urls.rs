@@ -16,7 +16,10 @@ pub fn parse_servers(text: &str) -> Result<Vec<PgConnectOptions>, sqlx::Error> {
     let parse_options = |url: String| {
         // Omit `extra_float_digits`, because connection poolers reject it and numbers are sent in
         // binary format anyway.
-        postgres_tls::apply_libpq_semantics(PgConnectOptions::from_str(&url)?.extra_float_digits(None), &url)
+        postgres_tls::apply_libpq_semantics(
+            PgConnectOptions::from_str(&url)?.extra_float_digits(None),
+            &url,
+        )
     };
     server_urls(text).into_iter().map(parse_options).collect()
 }
@@ -80,9 +83,16 @@ fn split_urls(text: &str) -> Vec<&str> {
 
 fn expand_hosts(url: &str) -> Vec<String> {
     let authority_start = url.find("://").map_or(0, |scheme| scheme + 3);
-    let end = url[authority_start..].find(['/', '?']).map_or(url.len(), |offset| authority_start + offset);
-    let hosts_start = url[authority_start..end].rfind('@').map_or(authority_start, |offset| authority_start + offset + 1);
-    url[hosts_start..end].split(',').map(|host| [&url[..hosts_start], host, &url[end..]].concat()).collect()
+    let end = url[authority_start..]
+        .find(['/', '?'])
+        .map_or(url.len(), |offset| authority_start + offset);
+    let hosts_start = url[authority_start..end]
+        .rfind('@')
+        .map_or(authority_start, |offset| authority_start + offset + 1);
+    url[hosts_start..end]
+        .split(',')
+        .map(|host| [&url[..hosts_start], host, &url[end..]].concat())
+        .collect()
 }
 
 #[cfg(test)]

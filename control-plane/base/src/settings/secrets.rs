@@ -62,7 +62,11 @@ impl Default for SecretsSettings {
 
 impl SecretsSettings {
     /// Returns the allowed paths that grant the organisation access to `source`.
-    pub fn granted_paths(&self, organisation: OrganisationId, source: &SecretSource) -> Vec<String> {
+    pub fn granted_paths(
+        &self,
+        organisation: OrganisationId,
+        source: &SecretSource,
+    ) -> Vec<String> {
         let grants = self.allow.iter().filter_map(|entry| entry.parse::<Grant>().ok());
         grants.filter_map(|grant| grant.matching_prefix(organisation, source)).collect()
     }
@@ -82,9 +86,11 @@ impl SecretsSettings {
             SecretManagerKind::Vault if self.vault_url.is_empty() || !has_token => {
                 Some("vault_url, and vault_token or vault_token_path")
             }
-            SecretManagerKind::Aws if self.aws_region.is_empty() || !(has_keys || has_role) => Some(
-                "aws_region, aws_access_key_id and aws_secret_access_key, or aws_region, aws_role_arn and aws_web_identity_token_path",
-            ),
+            SecretManagerKind::Aws if self.aws_region.is_empty() || !(has_keys || has_role) => {
+                Some(
+                    "aws_region, aws_access_key_id and aws_secret_access_key, or aws_region, aws_role_arn and aws_web_identity_token_path",
+                )
+            }
             SecretManagerKind::File | SecretManagerKind::Vault | SecretManagerKind::Aws => None,
         }
     }
@@ -111,7 +117,12 @@ impl SecretsSettings {
             }
         }
 
-        let is_valid_region = self.aws_region.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
-        checker.require(is_valid_region, "secrets.aws_region", "must be a region such as eu-west-1");
+        let is_valid_region =
+            self.aws_region.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
+        checker.require(
+            is_valid_region,
+            "secrets.aws_region",
+            "must be a region such as eu-west-1",
+        );
     }
 }

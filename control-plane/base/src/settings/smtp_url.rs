@@ -63,10 +63,10 @@ impl SmtpServer {
         let port = url.port().unwrap_or(if url.scheme() == "smtps" { 465 } else { 25 });
         let server = Self { url, port, tls, user, credentials };
         if server.credentials.is_some() && !server.is_secure() {
-Err(SmtpUrlError::PasswordWithoutTls)
-} else {
-Ok(server)
-}
+            Err(SmtpUrlError::PasswordWithoutTls)
+        } else {
+            Ok(server)
+        }
     }
 
     /// Returns `true` if credentials can be sent without risk of eavesdropping.

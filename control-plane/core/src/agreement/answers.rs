@@ -22,7 +22,8 @@ const MAX_TTL_WINDOW: TimeDelta = TimeDelta::from_hours(1);
 /// Returns the length of the comparison window for answers with the given TTL.
 fn comparison_window(spec: &MonitorSpec, ttl: TimeDelta) -> TimeDelta {
     let interval = TimeDelta::from_std(spec.interval.0);
-    let checks = i64::from(spec.policy.fail_after).max(MIN_ANSWERS).min(CHECKS_PER_REGION as i64 - 1);
+    let checks =
+        i64::from(spec.policy.fail_after).max(MIN_ANSWERS).min(CHECKS_PER_REGION as i64 - 1);
     let ttl_window = ttl.saturating_mul(MIN_ANSWERS).min(MAX_TTL_WINDOW);
     interval.saturating_mul(checks).max(ttl_window)
 }
@@ -42,9 +43,13 @@ pub(super) fn mismatch_since(spec: &MonitorSpec, regions: &[&RegionReadings]) ->
     let region_answers: Vec<RegionAnswers<'_>> =
         regions.iter().filter_map(|region| RegionAnswers::from_window(window, region)).collect();
 
-    let differs_from_earlier =
-        |index: usize, answers: &RegionAnswers<'_>| region_answers[..index].iter().any(|other| other.differs_from(answers));
-    let has_mismatch = region_answers.iter().enumerate().any(|(index, answers)| differs_from_earlier(index, answers));
+    let differs_from_earlier = |index: usize, answers: &RegionAnswers<'_>| {
+        region_answers[..index].iter().any(|other| other.differs_from(answers))
+    };
+    let has_mismatch = region_answers
+        .iter()
+        .enumerate()
+        .any(|(index, answers)| differs_from_earlier(index, answers));
     if has_mismatch { region_answers.iter().map(|region| region.since).min() } else { None }
 }
 
@@ -67,7 +72,8 @@ impl<'a> RegionAnswers<'a> {
         region.readings.first().filter(|oldest| oldest.at <= start + slack)?;
 
         let mut in_window = region.readings.iter().filter(|reading| reading.at >= start - slack);
-        let values = in_window.clone().flat_map(|reading| reading.values.iter().map(String::as_str));
+        let values =
+            in_window.clone().flat_map(|reading| reading.values.iter().map(String::as_str));
         Some(Self {
             since: in_window.clone().map(|reading| reading.at).min()?,
             answers: values.collect(),

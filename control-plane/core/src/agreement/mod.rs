@@ -36,7 +36,7 @@ pub struct Difference {
     pub since: Timestamp,
     /// Describes the observed values, keyed by region name.
     #[serde(rename = "seen")]
-pub values_by_region: BTreeMap<String, String>,
+    pub values_by_region: BTreeMap<String, String>,
 }
 
 /// Compares the regions' recent readings of `aspect`, and returns the difference, if any.
@@ -50,10 +50,10 @@ pub fn compare(
     previous: Option<&Difference>,
     now: Timestamp,
 ) -> Option<Difference> {
-    let previous = previous.filter(|difference| (difference.revision, difference.aspect) == (revision, aspect));
+    let previous = previous
+        .filter(|difference| (difference.revision, difference.aspect) == (revision, aspect));
     let to_millis = |span: Span| TimeDelta::from_std(span.0);
-    let ttls_ms =
-        regions.iter().flat_map(|region| &region.readings).map(|reading| reading.ttl);
+    let ttls_ms = regions.iter().flat_map(|region| &region.readings).map(|reading| reading.ttl);
 
     // When checks are sampled, the latest reading may be several intervals old.
     let sample_interval = to_millis(spec.interval)
@@ -68,7 +68,8 @@ pub fn compare(
         Aspect::Answers => answers::mismatch_since(spec, &fresh_regions),
         _ => versions::mismatch_since(spec, &fresh_regions, previous.is_some()),
     }?;
-    let values_by_region = fresh_regions.iter().map(|region| (region.region.clone(), region.describe_latest_values()));
+    let values_by_region =
+        fresh_regions.iter().map(|region| (region.region.clone(), region.describe_latest_values()));
     let since = previous.map_or(since, |previous| previous.since);
     Some(Difference { revision, aspect, since, values_by_region: values_by_region.collect() })
 }
@@ -79,7 +80,9 @@ impl RegionReadings {
         const MAX_VALUES: usize = 3;
         let mut descriptions: Vec<&str> = Vec::new();
         for reading in self.readings.iter().rev() {
-            if descriptions.len() < MAX_VALUES && !descriptions.contains(&reading.description.as_str()) {
+            if descriptions.len() < MAX_VALUES
+                && !descriptions.contains(&reading.description.as_str())
+            {
                 descriptions.push(&reading.description);
             }
         }

@@ -30,21 +30,22 @@ pub fn extract_reading(aspect: Aspect, at: Timestamp, details: &Details) -> Opti
     match aspect {
         Aspect::Answers => {
             let dns = details.dns.as_ref()?;
-            let values = if dns.answers.is_empty() {
-vec![dns.rcode.clone()]
-} else {
-dns.answers.clone()
-};
+            let values =
+                if dns.answers.is_empty() { vec![dns.rcode.clone()] } else { dns.answers.clone() };
             let ttl_s = dns.ttl_s.filter(|_| !dns.authoritative).unwrap_or(0);
             let description = format!("answers {}", values.join(", "));
             Some(Reading { at, values, description, ttl: TimeDelta::from_secs(ttl_s.into()) })
         }
         Aspect::Certificate => {
             let tls = details.tls.as_ref()?;
-            let expires_at = format_utc(Timestamp::from_millis(tls.leaf_expires_s.saturating_mul(1_000)));
+            let expires_at =
+                format_utc(Timestamp::from_millis(tls.leaf_expires_s.saturating_mul(1_000)));
             let fingerprint = short_hash(&tls.fingerprint);
             let issuer = &tls.issuer;
-            single_value(&tls.fingerprint, format!("certificate {fingerprint} by {issuer}, good until {expires_at}"))
+            single_value(
+                &tls.fingerprint,
+                format!("certificate {fingerprint} by {issuer}, good until {expires_at}"),
+            )
         }
         Aspect::Body => {
             let hash = &details.http.as_ref()?.body_sha256;

@@ -10,7 +10,8 @@ fn build_readings(
     values_for: impl Fn(i64, i64) -> Vec<&'static str>,
 ) -> Vec<RegionReadings> {
     let reading = |region: i64, round: i64| {
-        let values: Vec<String> = values_for(region, round).into_iter().map(str::to_owned).collect();
+        let values: Vec<String> =
+            values_for(region, round).into_iter().map(str::to_owned).collect();
         let at = round * SECOND + region * SECOND / region_count;
         Reading { at: ts(at), description: values.join(", "), values, ttl: ms(0) }
     };
@@ -51,11 +52,17 @@ fn latest_reading_time(regions: &[RegionReadings]) -> Timestamp {
 #[test]
 fn detects_region_with_different_certificate() {
     let one_stale_region = |region, _| vec![if region == 1 { "old" } else { "new" }];
-    let difference = find_difference("certificate", &build_readings(3, 3, one_stale_region), None).expect("found");
+    let difference = find_difference("certificate", &build_readings(3, 3, one_stale_region), None)
+        .expect("found");
     let observed: Vec<&str> = difference.values_by_region.values().map(String::as_str).collect();
     assert_eq!(observed, ["new", "old", "new"]);
-    assert!(find_difference("certificate", &build_readings(1, 3, one_stale_region), None).is_none(), "too early to tell");
-    assert!(find_difference("certificate", &build_readings(3, 3, |_, _| vec!["new"]), None).is_none());
+    assert!(
+        find_difference("certificate", &build_readings(1, 3, one_stale_region), None).is_none(),
+        "too early to tell"
+    );
+    assert!(
+        find_difference("certificate", &build_readings(3, 3, |_, _| vec!["new"]), None).is_none()
+    );
 }
 
 #[test]
@@ -64,7 +71,9 @@ fn ignores_gradual_certificate_rollout() {
         let renewed =
             |region, round| vec![if round * 3 + region >= changes_at { "new" } else { "old" }];
         for rounds in 1..6 {
-            assert!(find_difference("certificate", &build_readings(rounds, 3, renewed), None).is_none());
+            assert!(
+                find_difference("certificate", &build_readings(rounds, 3, renewed), None).is_none()
+            );
         }
     }
 }
@@ -72,7 +81,8 @@ fn ignores_gradual_certificate_rollout() {
 #[test]
 fn detects_load_balancer_with_two_certificates() {
     let mixed = |region, round| vec![if (region + round) % 2 == 0 { "old" } else { "new" }];
-    let difference = find_difference("certificate", &build_readings(4, 3, mixed), None).expect("found");
+    let difference =
+        find_difference("certificate", &build_readings(4, 3, mixed), None).expect("found");
     assert_eq!(difference.values_by_region["r0"], "new and old");
 }
 
@@ -81,14 +91,23 @@ fn difference_persists_until_regions_agree_twice() {
     let stale_until = |end: i64| {
         move |region, round| vec![if region == 1 && round < end { "old" } else { "new" }]
     };
-    let before = find_difference("certificate", &build_readings(5, 3, stale_until(9)), None).expect("found");
-    let difference_after = |rounds| find_difference("certificate", &build_readings(rounds, 3, stale_until(5)), Some(&before));
+    let before =
+        find_difference("certificate", &build_readings(5, 3, stale_until(9)), None).expect("found");
+    let difference_after = |rounds| {
+        find_difference("certificate", &build_readings(rounds, 3, stale_until(5)), Some(&before))
+    };
     assert_eq!(difference_after(6).map(|difference| difference.since), Some(before.since));
     assert_eq!(difference_after(7), None);
 
     let spec = spec("certificate", "");
-    let revised =
-        compare(&spec, 2, spec.agree[0], &build_readings(7, 3, stale_until(6)), Some(&before), ts(7 * SECOND));
+    let revised = compare(
+        &spec,
+        2,
+        spec.agree[0],
+        &build_readings(7, 3, stale_until(6)),
+        Some(&before),
+        ts(7 * SECOND),
+    );
     assert_eq!(revised, None, "of another revision nothing is known");
 }
 
@@ -102,7 +121,8 @@ fn ignores_constantly_changing_body() {
 #[test]
 fn difference_clears_when_body_changes_constantly() {
     let one_stale_region = |region, _| vec![if region == 1 { "old" } else { "new" }];
-    let before = find_difference("body", &build_readings(3, 3, one_stale_region), None).expect("found");
+    let before =
+        find_difference("body", &build_readings(3, 3, one_stale_region), None).expect("found");
     let texts = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"];
     let changing = build_readings(4, 3, |region, round| vec![texts[(round * 3 + region) as usize]]);
     assert_eq!(find_difference("body", &changing, Some(&before)), None);
@@ -117,18 +137,27 @@ fn ignores_round_robin_dns() {
         vec![pool[first], pool[(first + 1) % 4]]
     };
     for rounds in 1..20 {
-        assert!(find_difference("answers", &build_readings(rounds, 3, single_address), None).is_none());
-        assert!(find_difference("answers", &build_readings(rounds, 3, two_addresses), None).is_none());
+        assert!(
+            find_difference("answers", &build_readings(rounds, 3, single_address), None).is_none()
+        );
+        assert!(
+            find_difference("answers", &build_readings(rounds, 3, two_addresses), None).is_none()
+        );
     }
 }
 
 #[test]
 fn detects_region_with_different_dns_answers() {
     let split_horizon = |region, _| vec![if region == 2 { "10.0.0.7" } else { "192.0.2.7" }];
-    let difference = find_difference("answers", &build_readings(14, 3, split_horizon), None).expect("found");
+    let difference =
+        find_difference("answers", &build_readings(14, 3, split_horizon), None).expect("found");
     assert_eq!(difference.values_by_region["r2"], "10.0.0.7");
-    assert!(find_difference("answers", &build_readings(9, 3, split_horizon), None).is_none(), "too early to tell");
-    let overlapping = |region, _| vec!["192.0.2.7", if region == 2 { "192.0.2.8" } else { "192.0.2.9" }];
+    assert!(
+        find_difference("answers", &build_readings(9, 3, split_horizon), None).is_none(),
+        "too early to tell"
+    );
+    let overlapping =
+        |region, _| vec!["192.0.2.7", if region == 2 { "192.0.2.8" } else { "192.0.2.9" }];
     assert!(find_difference("answers", &build_readings(14, 3, overlapping), None).is_some());
 }
 
@@ -141,7 +170,11 @@ fn dns_ttl_extends_comparison_window() {
 
     let spec = spec("answers", "");
     assert_eq!(
-        (sampling_step(&spec, ms(0)), sampling_step(&spec, ms(60 * SECOND)), sampling_step(&spec, ms(86_400 * SECOND))),
+        (
+            sampling_step(&spec, ms(0)),
+            sampling_step(&spec, ms(60 * SECOND)),
+            sampling_step(&spec, ms(86_400 * SECOND))
+        ),
         (1, 40, 200)
     );
 

@@ -43,11 +43,11 @@ pub struct PlannerInput {
     pub ended: Vec<EndedAssignment>,
     #[serde(default)]
     #[serde(rename = "refusals")]
-pub rejections: Vec<AssignmentRejection>,
+    pub rejections: Vec<AssignmentRejection>,
     /// Total number of monitors being assigned at about this time, if `monitors` is only a subset.
     #[serde(default)]
     #[serde(rename = "together")]
-pub batch_size: usize,
+    pub batch_size: usize,
     /// Total number of monitors in the organisation, used by [`Slots::align_to_tick`].
     #[serde(default)]
     pub monitor_count: usize,
@@ -60,7 +60,7 @@ pub struct Monitor {
     pub revision: i64,
     pub enabled: bool,
     #[serde(rename = "interval_ms")]
-pub interval: TimeDelta,
+    pub interval: TimeDelta,
     /// Region names, or `*` for all public regions.
     pub regions: BTreeSet<String>,
     /// The capability that an agent needs for this kind of check.
@@ -68,11 +68,11 @@ pub interval: TimeDelta,
     /// Additional capabilities required by newer features in the spec (see `MonitorSpec::required_capabilities`).
     #[serde(default)]
     #[serde(rename = "needs")]
-pub required_features: BTreeSet<String>,
+    pub required_features: BTreeSet<String>,
     /// Whether the first check of a new revision runs immediately.
     #[serde(default)]
     #[serde(rename = "at_once")]
-pub check_immediately: bool,
+    pub check_immediately: bool,
     #[serde(default)]
     pub quorum: Quorum,
 }
@@ -91,7 +91,11 @@ impl Monitor {
                 _ => spec.regions.iter().cloned().collect(),
             },
             capability: spec.kind.capability().to_owned(),
-            required_features: spec.required_capabilities().into_iter().map(ToOwned::to_owned).collect(),
+            required_features: spec
+                .required_capabilities()
+                .into_iter()
+                .map(ToOwned::to_owned)
+                .collect(),
             check_immediately: false,
             quorum: spec.policy.quorum,
         }
@@ -99,7 +103,10 @@ impl Monitor {
 
     /// Returns the capabilities that this monitor requires but that are missing from
     /// `capabilities`.
-    pub fn missing_capabilities(&self, capabilities: &BTreeSet<String>) -> impl Iterator<Item = &str> {
+    pub fn missing_capabilities(
+        &self,
+        capabilities: &BTreeSet<String>,
+    ) -> impl Iterator<Item = &str> {
         let required = std::iter::once(&self.capability).chain(&self.required_features);
         required.filter(|capability| !capabilities.contains(*capability)).map(String::as_str)
     }
@@ -138,7 +145,7 @@ pub struct Agent {
     /// Whether the agent has been online long enough for monitors to be rebalanced onto it.
     #[serde(default)]
     #[serde(rename = "is_settled")]
-pub is_stable: bool,
+    pub is_stable: bool,
 }
 
 /// An agent's availability for assignments.
@@ -149,7 +156,7 @@ pub enum Health {
     Healthy,
     /// Enrolled, but offline, stopping or never connected.
     #[serde(rename = "silent")]
-Offline,
+    Offline,
     /// Revoked or quarantined, and must not be assigned any monitors.
     Barred,
 }
@@ -164,7 +171,7 @@ pub struct CurrentAssignment {
     pub first_slot: i64,
     pub slots: Slots,
     #[serde(rename = "predecessor_through")]
-pub predecessor_complete_through: Option<Timestamp>,
+    pub predecessor_complete_through: Option<Timestamp>,
 }
 
 /// The last assignment of a (monitor, region) that is currently unassigned.
@@ -181,9 +188,9 @@ pub struct EndedAssignment {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     #[serde(rename = "ends")]
-pub to_end: Vec<AssignmentEnd>,
+    pub to_end: Vec<AssignmentEnd>,
     #[serde(rename = "assigns")]
-pub to_start: Vec<NewAssignment>,
+    pub to_start: Vec<NewAssignment>,
 }
 
 impl Plan {
@@ -211,7 +218,7 @@ pub struct AssignmentEnd {
     /// checked in this region.
     #[serde(default)]
     #[serde(rename = "doubted")]
-pub agent_distrusted: bool,
+    pub agent_distrusted: bool,
     pub reason: Reason,
 }
 
@@ -226,7 +233,7 @@ pub struct NewAssignment {
     pub slots: Slots,
     /// The time up to which the previous agent had reported results, if it ran the same revision.
     #[serde(rename = "predecessor_through")]
-pub predecessor_complete_through: Option<Timestamp>,
+    pub predecessor_complete_through: Option<Timestamp>,
     pub reason: Reason,
 }
 

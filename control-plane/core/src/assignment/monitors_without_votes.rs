@@ -5,7 +5,7 @@
 //! data in too many regions. A monitor whose other regions keep it up is listed only once, when a
 //! region loses its agent.
 
-use super::{Agent, PlannerInput, Monitor, Plan, Region, voting_region_names};
+use super::{Agent, Monitor, Plan, PlannerInput, Region, voting_region_names};
 use crate::ids::{MonitorId, RegionId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,8 +20,10 @@ type MonitorRegionKey = (MonitorId, RegionId);
 pub fn monitors_without_votes(input: &PlannerInput, plan: &Plan) -> BTreeSet<MonitorId> {
     let planned = PlannedAssignments::new(input, plan);
     let enabled = || input.monitors.iter().filter(|monitor| monitor.enabled);
-    let mut monitor_ids: BTreeSet<MonitorId> =
-        enabled().filter(|monitor| planned.lacks_votes(monitor)).map(|monitor| monitor.id).collect();
+    let mut monitor_ids: BTreeSet<MonitorId> = enabled()
+        .filter(|monitor| planned.lacks_votes(monitor))
+        .map(|monitor| monitor.id)
+        .collect();
 
     let ended = plan.to_end.iter().map(|end| (end.monitor_id, end.region_id));
     monitor_ids.extend(ended.filter(|key| !planned.assignees.contains_key(key)).map(|(id, _)| id));
@@ -42,7 +44,9 @@ impl<'a> PlannedAssignments<'a> {
     fn new(input: &'a PlannerInput, plan: &'a Plan) -> Self {
         let current = input.current.iter();
         let mut assignees: BTreeMap<MonitorRegionKey, &str> = current
-            .map(|assignment| ((assignment.monitor_id, assignment.region_id), assignment.agent_id.as_str()))
+            .map(|assignment| {
+                ((assignment.monitor_id, assignment.region_id), assignment.agent_id.as_str())
+            })
             .collect();
         for end in &plan.to_end {
             assignees.remove(&(end.monitor_id, end.region_id));
@@ -60,12 +64,17 @@ impl<'a> PlannedAssignments<'a> {
     fn lacks_votes(&self, monitor: &Monitor) -> bool {
         let configured = monitor.regions.iter().map(String::as_str);
         let public = self.regions.values().filter(|region| !region.is_private);
-        let voting_regions = voting_region_names(configured, public.map(|region| region.name.as_str()));
-        let missing_votes = voting_regions.iter().filter(|region| !self.has_trusted_agent(monitor.id, region)).count();
+        let voting_regions =
+            voting_region_names(configured, public.map(|region| region.name.as_str()));
+        let missing_votes = voting_regions
+            .iter()
+            .filter(|region| !self.has_trusted_agent(monitor.id, region))
+            .count();
         let to_u32 = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         let quorum = monitor.quorum.votes(to_u32(voting_regions.len()));
         // Heartbeat monitors have no regions, so they never lack votes.
-        !monitor.regions.is_empty() && (to_u32(voting_regions.len()) < quorum || to_u32(missing_votes) >= quorum)
+        !monitor.regions.is_empty()
+            && (to_u32(voting_regions.len()) < quorum || to_u32(missing_votes) >= quorum)
     }
 
     fn has_trusted_agent(&self, monitor_id: MonitorId, region: &str) -> bool {

@@ -55,7 +55,11 @@ impl Layout {
 
     /// Returns the size above which a part is split.
     pub fn max_part_bytes(&self) -> usize {
-        if self.lower_bounds.len() < MAX_SMALL_PARTS { SMALL_PART_BYTES } else { MAX_SET_PART_BYTES }
+        if self.lower_bounds.len() < MAX_SMALL_PARTS {
+            SMALL_PART_BYTES
+        } else {
+            MAX_SET_PART_BYTES
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Chooses which of a region's agents runs a monitor, and when to reassign the monitor.
 
-use super::{Agent, Health, PlannerInput, Monitor, Reason};
+use super::{Agent, Health, Monitor, PlannerInput, Reason};
 use crate::ids::{MonitorId, RegionId};
 use crate::time::TimeDelta;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,9 @@ impl<'a> Placement<'a> {
             online_by_region.entry(agent.region_id).or_default().push(agent);
         }
         let rejections = input.rejections.iter();
-        let rejections = rejections.map(|rejection| ((rejection.monitor_id, &*rejection.agent_id), rejection.current_revision));
+        let rejections = rejections.map(|rejection| {
+            ((rejection.monitor_id, &*rejection.agent_id), rejection.current_revision)
+        });
         Self { online_by_region, rejections: rejections.collect() }
     }
 
@@ -52,7 +54,8 @@ impl<'a> Placement<'a> {
     /// so adding or removing an agent only moves that agent's monitors.
     pub(super) fn pick_agent(&self, monitor: &Monitor, region_id: RegionId) -> Option<&'a Agent> {
         let online = self.online_by_region.get(&region_id)?.iter().copied();
-        let capable = online.filter(|agent| monitor.missing_capabilities(&agent.capabilities).next().is_none());
+        let capable = online
+            .filter(|agent| monitor.missing_capabilities(&agent.capabilities).next().is_none());
         capable.max_by_key(|agent| {
             let eligibility = self.eligibility(monitor, agent);
             let may_accept = eligibility != Eligibility::Rejected;
@@ -88,7 +91,9 @@ impl<'a> Placement<'a> {
         let reason = match self.eligibility(monitor, candidate) {
             Eligibility::Rejected => return None,
             _ if assignee.health == Health::Offline => Reason::AgentSilent,
-            _ if self.eligibility(monitor, assignee) == Eligibility::Rejected => Reason::AgentRefuses,
+            _ if self.eligibility(monitor, assignee) == Eligibility::Rejected => {
+                Reason::AgentRefuses
+            }
             _ if assignee.is_draining && !candidate.is_draining => Reason::AgentDraining,
             Eligibility::Eligible if can_rebalance(monitor, assignee, candidate) => Reason::Spread,
             _ => return None,

@@ -2,7 +2,10 @@
 
 use super::placement::Placement;
 use super::slots::first_check_time;
-use super::{Agent, NewAssignment, CurrentAssignment, AssignmentEnd, EndedAssignment, PlannerInput, Monitor, Plan, Reason, Region, Slots};
+use super::{
+    Agent, AssignmentEnd, CurrentAssignment, EndedAssignment, Monitor, NewAssignment, Plan,
+    PlannerInput, Reason, Region, Slots,
+};
 use crate::ids::{MonitorId, RegionId};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
@@ -31,7 +34,10 @@ pub fn plan(input: &PlannerInput, now: Timestamp) -> Plan {
             desired.insert((monitor.id, *region_id));
             let region_count = u32::try_from(region_ids.len()).unwrap_or(u32::MAX);
             let position = (monitor.id, monitor.interval, rank, region_count);
-            let slots = match (monitor.check_immediately, planner.find_existing_slots(monitor, &region_ids)) {
+            let slots = match (
+                monitor.check_immediately,
+                planner.find_existing_slots(monitor, &region_ids),
+            ) {
                 (false, _) => Slots::staggered(position.0, position.1, position.2, position.3),
                 (true, Some(existing)) => Slots::relative_to(position, existing),
                 (true, None) => Slots::starting_at(position, first_due_at),
@@ -77,19 +83,35 @@ impl<'a> Planner<'a> {
             regions: input.regions.iter().map(|region| (region.name.as_str(), region)).collect(),
             placement: Placement::new(input),
             agents: input.agents.iter().map(|agent| (agent.id.as_str(), agent)).collect(),
-            current: input.current.iter().map(|current| ((current.monitor_id, current.region_id), current)).collect(),
-            ended: input.ended.iter().map(|ended| ((ended.monitor_id, ended.region_id), ended)).collect(),
+            current: input
+                .current
+                .iter()
+                .map(|current| ((current.monitor_id, current.region_id), current))
+                .collect(),
+            ended: input
+                .ended
+                .iter()
+                .map(|ended| ((ended.monitor_id, ended.region_id), ended))
+                .collect(),
         }
     }
 
     /// Returns the IDs of the regions that `monitor` runs in, ordered by region name.
     fn region_ids(&self, monitor: &Monitor) -> Vec<RegionId> {
-        self.regions.values().filter(|region| monitor.runs_in(region)).map(|region| region.id).collect()
+        self.regions
+            .values()
+            .filter(|region| monitor.runs_in(region))
+            .map(|region| region.id)
+            .collect()
     }
 
     /// Finds a region that already runs the monitor's current revision, and returns its index in
     /// `region_ids` and its slots.
-    fn find_existing_slots(&self, monitor: &Monitor, region_ids: &[RegionId]) -> Option<(u32, Slots)> {
+    fn find_existing_slots(
+        &self,
+        monitor: &Monitor,
+        region_ids: &[RegionId],
+    ) -> Option<(u32, Slots)> {
         (0u32..).zip(region_ids).find_map(|(rank, region_id)| {
             let current = self.current.get(&(monitor.id, *region_id))?;
             (current.revision == monitor.revision).then_some((rank, current.slots))
@@ -108,7 +130,12 @@ impl<'a> Planner<'a> {
         let Some(current) = self.current.get(&key) else {
             if let Some(agent) = self.placement.pick_agent(monitor, region_id) {
                 let (first_slot, slots) = self.resume_slots(key, monitor, new_slots, now);
-                let start = AssignmentStart { first_slot, slots, predecessor_complete_through: None, reason: Reason::New };
+                let start = AssignmentStart {
+                    first_slot,
+                    slots,
+                    predecessor_complete_through: None,
+                    reason: Reason::New,
+                };
                 plan.to_start.push(new_assignment(monitor, region_id, agent, &start));
             }
             return;
@@ -116,23 +143,35 @@ impl<'a> Planner<'a> {
 
         let assignee = self.agents.get(current.agent_id.as_str()).copied();
         let revised = current.revision != monitor.revision;
-        let clock_moved_back = is_too_far_ahead(current.slots.without_expedited_check(), current.first_slot, now);
-        let (successor, reason) = match self.placement.find_reassignment(monitor, region_id, assignee) {
-            Some(change) => change,
-            None if revised => (assignee, Reason::Revised),
-            None if clock_moved_back => (assignee, Reason::ClockSetBack),
-            None => return,
-        };
+        let clock_moved_back =
+            is_too_far_ahead(current.slots.without_expedited_check(), current.first_slot, now);
+        let (successor, reason) =
+            match self.placement.find_reassignment(monitor, region_id, assignee) {
+                Some(change) => change,
+                None if revised => (assignee, Reason::Revised),
+                None if clock_moved_back => (assignee, Reason::ClockSetBack),
+                None => return,
+            };
 
         let slots = if revised { new_slots } else { current.slots.without_expedited_check() };
-        let first_slot =
-            if revised { handover_slot(slots, now) } else { handover_slot_after(slots, current.first_slot - 1, now) };
-        let last_slot = if revised { handover_slot(current.slots, now) - 1 } else { first_slot - 1 };
+        let first_slot = if revised {
+            handover_slot(slots, now)
+        } else {
+            handover_slot_after(slots, current.first_slot - 1, now)
+        };
+        let last_slot =
+            if revised { handover_slot(current.slots, now) - 1 } else { first_slot - 1 };
         plan.to_end.push(self.end_assignment(current, last_slot, reason));
 
         if let Some(agent) = successor {
-            let complete_through = if revised { None } else { results_complete_through(current, assignee) };
-            let start = AssignmentStart { first_slot, slots, predecessor_complete_through: complete_through, reason };
+            let complete_through =
+                if revised { None } else { results_complete_through(current, assignee) };
+            let start = AssignmentStart {
+                first_slot,
+                slots,
+                predecessor_complete_through: complete_through,
+                reason,
+            };
             plan.to_start.push(new_assignment(monitor, region_id, agent, &start));
         }
     }
@@ -146,10 +185,12 @@ impl<'a> Planner<'a> {
         let is_handed_over =
             self.current.get(&key).is_some_and(|current| current.revision == assignment.revision);
         let ended = self.ended.get(&key).filter(|ended| ended.revision == assignment.revision);
-        let expedited = assignment.slots.expedite(assignment.first_slot, first_due_at).filter(|(slot, _)| {
-            is_supported && !is_handed_over && ended.is_none_or(|ended| ended.last_slot < *slot)
-        });
-        (assignment.first_slot, assignment.slots) = expedited.unwrap_or((assignment.first_slot, assignment.slots));
+        let expedited =
+            assignment.slots.expedite(assignment.first_slot, first_due_at).filter(|(slot, _)| {
+                is_supported && !is_handed_over && ended.is_none_or(|ended| ended.last_slot < *slot)
+            });
+        (assignment.first_slot, assignment.slots) =
+            expedited.unwrap_or((assignment.first_slot, assignment.slots));
     }
 
     /// Returns the first slot and the schedule for a region that has been without an agent. Within
@@ -170,7 +211,12 @@ impl<'a> Planner<'a> {
         }
     }
 
-    fn end_assignment(&self, current: &CurrentAssignment, last_slot: i64, reason: Reason) -> AssignmentEnd {
+    fn end_assignment(
+        &self,
+        current: &CurrentAssignment,
+        last_slot: i64,
+        reason: Reason,
+    ) -> AssignmentEnd {
         let assignee = self.agents.get(current.agent_id.as_str());
         AssignmentEnd {
             monitor_id: current.monitor_id,
@@ -192,19 +238,27 @@ fn handover_slot(slots: Slots, now: Timestamp) -> i64 {
 /// clock moved backwards.
 fn handover_slot_after(slots: Slots, last_assigned: i64, now: Timestamp) -> i64 {
     let first = handover_slot(slots, now);
-    if is_too_far_ahead(slots, last_assigned + 1, now) { first } else { first.max(last_assigned + 1) }
+    if is_too_far_ahead(slots, last_assigned + 1, now) {
+        first
+    } else {
+        first.max(last_assigned + 1)
+    }
 }
 
 /// Returns `true` if `slot` is so far ahead that the clock must have moved backwards since it was
 /// assigned.
 fn is_too_far_ahead(slots: Slots, slot: i64, now: Timestamp) -> bool {
-    let latest = now + LEAD_TIME.min(slots.interval_ms) + slots.interval_ms + CLOCK_ROLLBACK_TOLERANCE;
+    let latest =
+        now + LEAD_TIME.min(slots.interval_ms) + slots.interval_ms + CLOCK_ROLLBACK_TOLERANCE;
     slots.due_at(slot) > latest
 }
 
 /// Returns the time up to which results are complete at a handover, or `None` if the outgoing agent
 /// is distrusted.
-fn results_complete_through(current: &CurrentAssignment, assignee: Option<&Agent>) -> Option<Timestamp> {
+fn results_complete_through(
+    current: &CurrentAssignment,
+    assignee: Option<&Agent>,
+) -> Option<Timestamp> {
     if assignee.is_some_and(|agent| agent.distrusted) {
         return None;
     }
@@ -222,7 +276,12 @@ struct AssignmentStart {
     reason: Reason,
 }
 
-fn new_assignment(monitor: &Monitor, region_id: RegionId, agent: &Agent, start: &AssignmentStart) -> NewAssignment {
+fn new_assignment(
+    monitor: &Monitor,
+    region_id: RegionId,
+    agent: &Agent,
+    start: &AssignmentStart,
+) -> NewAssignment {
     NewAssignment {
         monitor_id: monitor.id,
         region_id,

@@ -59,8 +59,10 @@ pub(super) fn first_check_time(
     batch_size: usize,
     now: Timestamp,
 ) -> Timestamp {
-    let jitter_window = JITTER_PER_MONITOR.saturating_mul(i64::try_from(batch_size).unwrap_or(i64::MAX));
-    let offset = stable_hash(monitor_id, 0, jitter_window.max(MIN_JITTER_WINDOW).min(interval).as_millis());
+    let jitter_window =
+        JITTER_PER_MONITOR.saturating_mul(i64::try_from(batch_size).unwrap_or(i64::MAX));
+    let offset =
+        stable_hash(monitor_id, 0, jitter_window.max(MIN_JITTER_WINDOW).min(interval).as_millis());
     now + LEAD_TIME + TimeDelta::from_millis(1 + offset)
 }
 
@@ -77,7 +79,12 @@ impl Slots {
 
     /// Creates the schedule for the region with zero-based `rank`, deriving the anchor from
     /// `monitor_id`.
-    pub fn staggered(monitor_id: MonitorId, interval: TimeDelta, rank: u32, region_count: u32) -> Self {
+    pub fn staggered(
+        monitor_id: MonitorId,
+        interval: TimeDelta,
+        rank: u32,
+        region_count: u32,
+    ) -> Self {
         let interval_ms = interval.max(TimeDelta::MILLISECOND);
         let phase = TimeDelta::from_millis(stable_hash(monitor_id, 0, interval_ms.as_millis()));
         let step = interval_ms * i64::from(rank) / i64::from(region_count.max(1));
@@ -89,21 +96,26 @@ impl Slots {
     pub(super) fn expedite(self, first_slot: i64, first_due: Timestamp) -> Option<(i64, Self)> {
         let is_worthwhile = self.due_at(first_slot) - first_due > EXPEDITE_THRESHOLD;
         let slots = Self { first_due_ms: Some(first_due), ..self };
-        (is_worthwhile && self.first_after(first_due) == first_slot).then_some((first_slot - 1, slots))
+        (is_worthwhile && self.first_after(first_due) == first_slot)
+            .then_some((first_slot - 1, slots))
     }
 
     /// Creates a schedule that is staggered relative to another region, given that region's `rank`
     /// and `slots`.
     pub fn relative_to(position: RegionPosition, (rank, slots): (u32, Self)) -> Self {
         let (monitor_id, interval_ms, _, region_count) = position;
-        Self::starting_at(position, slots.anchor_ms - region_offset((monitor_id, interval_ms, rank, region_count)))
+        Self::starting_at(
+            position,
+            slots.anchor_ms - region_offset((monitor_id, interval_ms, rank, region_count)),
+        )
     }
 
     /// Creates a region's schedule, given that the first region checks at `first_due_at`.
     pub(super) fn starting_at(position: RegionPosition, first_due_at: Timestamp) -> Self {
         let interval_ms = position.1.max(TimeDelta::MILLISECOND);
         Self::new(
-            Timestamp::UNIX_EPOCH + (first_due_at + region_offset(position)).rem_euclid(interval_ms),
+            Timestamp::UNIX_EPOCH
+                + (first_due_at + region_offset(position)).rem_euclid(interval_ms),
             interval_ms,
         )
     }

@@ -52,7 +52,8 @@ pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
         .collect();
 
     groups.sort_by_cached_key(|group| {
-        let numbers = group.version.split(['.', '-', '+']).map_while(|part| part.parse::<u64>().ok());
+        let numbers =
+            group.version.split(['.', '-', '+']).map_while(|part| part.parse::<u64>().ok());
         (std::cmp::Reverse(numbers.collect::<Vec<_>>()), group.missing_capabilities.len())
     });
     groups
@@ -62,16 +63,26 @@ pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
 /// depends on the host rather than the version.
 fn find_missing_capabilities(agent: &Agent) -> Vec<&'static str> {
     let kinds = Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Heartbeat | Kind::Icmp));
-    let link_capabilities = [ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRIAL_CAPABILITY];
-    let capabilities = kinds.map(Kind::capability).chain(FEATURES).chain(link_capabilities).chain([TRACE_CAPABILITY]);
+    let link_capabilities =
+        [ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRIAL_CAPABILITY];
+    let capabilities = kinds
+        .map(Kind::capability)
+        .chain(FEATURES)
+        .chain(link_capabilities)
+        .chain([TRACE_CAPABILITY]);
     capabilities.filter(|capability| !agent.capabilities.contains(*capability)).collect()
 }
 
-fn find_unsupported_monitors(input: &VersionInput<'_>, agents: &[&Agent], missing_capabilities: &[&str]) -> BTreeSet<MonitorId> {
+fn find_unsupported_monitors(
+    input: &VersionInput<'_>,
+    agents: &[&Agent],
+    missing_capabilities: &[&str],
+) -> BTreeSet<MonitorId> {
     let has_agent = |region: &&Region| agents.iter().any(|agent| agent.region_id == region.id);
     let regions: Vec<&Region> = input.regions.iter().filter(has_agent).collect();
-    let requires =
-        |monitor: &Monitor, capability: &str| monitor.capability == capability || monitor.required_features.contains(capability);
+    let requires = |monitor: &Monitor, capability: &str| {
+        monitor.capability == capability || monitor.required_features.contains(capability)
+    };
     let unsupported = input.monitors.iter().filter(|monitor| {
         missing_capabilities.iter().any(|capability| requires(monitor, capability))
             && regions.iter().any(|region| monitor.runs_in(region))

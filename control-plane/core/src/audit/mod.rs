@@ -100,7 +100,11 @@ fn diff_fields(before: &Value, after: &Value) -> Changes {
     if serde_json::to_string(&changes).is_ok_and(|text| text.len() <= MAX_DIFF_BYTES) {
         return changes;
     }
-    changes.into_iter().map(|(field, _)| (field, json!(["…", "…"]))).take(MAX_DIFF_BYTES / 128).collect()
+    changes
+        .into_iter()
+        .map(|(field, _)| (field, json!(["…", "…"])))
+        .take(MAX_DIFF_BYTES / 128)
+        .collect()
 }
 
 fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Changes) {
@@ -109,7 +113,8 @@ fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Chan
     }
 
     let empty = Map::new();
-    let (Some(old), Some(new)) = (object_fields(before, &empty), object_fields(after, &empty)) else {
+    let (Some(old), Some(new)) = (object_fields(before, &empty), object_fields(after, &empty))
+    else {
         changes.insert(path.to_owned(), json!([before, after]));
         return;
     };
@@ -126,7 +131,10 @@ fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Chan
 }
 
 /// Returns the fields of a JSON object, treating `null` as an empty object.
-fn object_fields<'a>(value: &'a Value, empty: &'a Map<String, Value>) -> Option<&'a Map<String, Value>> {
+fn object_fields<'a>(
+    value: &'a Value,
+    empty: &'a Map<String, Value>,
+) -> Option<&'a Map<String, Value>> {
     if value.is_null() { Some(empty) } else { value.as_object() }
 }
 

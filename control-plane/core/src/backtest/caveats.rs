@@ -21,7 +21,7 @@ pub struct InputStats {
     pub undated: u64,
     /// When the first result arrived.
     #[serde(rename = "first_at")]
-pub first_result_at: Option<Timestamp>,
+    pub first_result_at: Option<Timestamp>,
 }
 
 /// Returns human-readable caveats about the backtest, most important first.
@@ -34,10 +34,12 @@ pub fn list_caveats(
     let mut caveats = Vec::new();
     match stats.first_result_at {
         None => {
-            caveats.push("No results are stored for this time, so nobody would be notified.".into());
+            caveats
+                .push("No results are stored for this time, so nobody would be notified.".into());
         }
         Some(first) if first > from.saturating_add(max_first_result_delay(proposed)) => {
-            caveats.push("The first stored result is later than the time that you asked for.".into());
+            caveats
+                .push("The first stored result is later than the time that you asked for.".into());
         }
         Some(_) => {}
     }
@@ -81,7 +83,10 @@ fn regions_without_results(history: &History, spec: &MonitorSpec) -> Vec<String>
         .map(|arrival| arrival.region_id)
         .collect();
     let has_results = |name: &String| {
-        history.regions.iter().any(|region| region.name == *name && reporting_regions.contains(&region.id))
+        history
+            .regions
+            .iter()
+            .any(|region| region.name == *name && reporting_regions.contains(&region.id))
     };
     spec.regions.iter().filter(|name| *name != "*" && !has_results(name)).cloned().collect()
 }

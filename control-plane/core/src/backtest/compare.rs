@@ -38,16 +38,16 @@ pub struct OutageComparison {
     pub proposed: Option<usize>,
     /// The index of the outage in the baseline list.
     #[serde(rename = "other")]
-pub baseline: Option<usize>,
+    pub baseline: Option<usize>,
     /// The start of the first failed check in either list.
     pub first_failed_at: Timestamp,
     /// Time from the first failed check to the notification under the proposed policy.
     #[serde(rename = "proposed_delay_ms")]
-pub proposed_delay: Option<TimeDelta>,
+    pub proposed_delay: Option<TimeDelta>,
     #[serde(rename = "other_delay_ms")]
-pub baseline_delay: Option<TimeDelta>,
+    pub baseline_delay: Option<TimeDelta>,
     #[serde(rename = "why")]
-pub reason: String,
+    pub reason: String,
 }
 
 /// Pairs up the notified outages in both lists, and returns the comparisons in chronological order.
@@ -64,11 +64,14 @@ pub fn compare(proposed: &[Outage], baseline: &[Outage]) -> Vec<OutageComparison
 
     for (index, notified_at) in notified(baseline) {
         let baseline_outage = &baseline[index];
-        let match_position = unmatched.iter().position(|(proposed_index, _)| overlaps(&proposed[*proposed_index], baseline_outage));
+        let match_position = unmatched
+            .iter()
+            .position(|(proposed_index, _)| overlaps(&proposed[*proposed_index], baseline_outage));
         let matched = match_position.map(|position| unmatched.remove(position));
-        let first_failed_at = matched.map_or(baseline_outage.first_failed_at, |(proposed_index, _)| {
-            proposed[proposed_index].first_failed_at.min(baseline_outage.first_failed_at)
-        });
+        let first_failed_at =
+            matched.map_or(baseline_outage.first_failed_at, |(proposed_index, _)| {
+                proposed[proposed_index].first_failed_at.min(baseline_outage.first_failed_at)
+            });
         let (difference, reason) = match matched {
             Some(_) => (Difference::Same, "people are notified with either policy".to_owned()),
             None => explain_dropped_notification(baseline_outage, proposed),
@@ -88,10 +91,10 @@ pub fn compare(proposed: &[Outage], baseline: &[Outage]) -> Vec<OutageComparison
         let outage = &proposed[index];
         let had_incident = baseline.iter().any(|baseline_outage| overlaps(outage, baseline_outage));
         let reason = if had_incident {
-"there was an incident, and it had no notification of its own"
-} else {
-"there was no incident"
-};
+            "there was an incident, and it had no notification of its own"
+        } else {
+            "there was no incident"
+        };
         comparisons.push(OutageComparison {
             difference: Difference::New,
             proposed: Some(index),

@@ -8,21 +8,21 @@
 //! Silences, maintenance windows, dependencies and groups are ignored, because they aren't part of
 //! a monitor's history. [`list_caveats`] describes these limitations to the user.
 
-mod compare;
-mod simulator;
-mod report;
 mod caveats;
+mod compare;
+mod report;
+mod simulator;
 
 use crate::correlation::{Scope, Verdict};
 use crate::history::{History, Replay, ReplayPolicy};
 use crate::notification::NoticeKind;
 use crate::time::{TimeDelta, Timestamp};
-use simulator::IncidentSimulator;
 use serde::{Deserialize, Serialize};
+use simulator::IncidentSimulator;
 
-pub use compare::{OutageComparison, Difference, compare};
-pub use report::{BacktestParams, Report, count_differences, build_report};
 pub use caveats::{InputStats, list_caveats};
+pub use compare::{Difference, OutageComparison, compare};
+pub use report::{BacktestParams, Report, build_report, count_differences};
 
 /// An incident, either simulated by a backtest or loaded from storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +45,7 @@ pub struct Outage {
     pub summary: String,
     /// The notifications that were sent, or would have been sent.
     #[serde(rename = "pages")]
-pub notifications: Vec<NotificationRecord>,
+    pub notifications: Vec<NotificationRecord>,
     /// Whether a user acknowledged the incident. Always `false` for simulated incidents.
     pub acknowledged: bool,
 }
@@ -53,7 +53,10 @@ pub notifications: Vec<NotificationRecord>,
 impl Outage {
     /// Returns when users were first notified that the outage had started.
     pub fn first_notified_at(&self) -> Option<Timestamp> {
-        self.notifications.iter().find(|notification| notification.announces_outage()).map(|notification| notification.at)
+        self.notifications
+            .iter()
+            .find(|notification| notification.announces_outage())
+            .map(|notification| notification.at)
     }
 }
 

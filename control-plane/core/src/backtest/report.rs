@@ -1,6 +1,8 @@
 //! Runs a backtest and builds its report.
 
-use super::{OutageComparison, Difference, Outage, InputStats, compare, run, list_caveats, trim_before};
+use super::{
+    Difference, InputStats, Outage, OutageComparison, compare, list_caveats, run, trim_before,
+};
 use crate::history::{History, ReplayPolicy};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -13,13 +15,13 @@ pub struct BacktestParams {
     pub proposed: MonitorSpec,
     /// The monitor spec with its current policy.
     #[serde(rename = "present")]
-pub current: MonitorSpec,
+    pub current: MonitorSpec,
     /// Start of the reported time range. The replay starts earlier, to pick up streaks and
     /// incidents that were already in progress.
     pub from: Timestamp,
     pub until: Timestamp,
     #[serde(rename = "group_wait_ms")]
-pub group_wait: TimeDelta,
+    pub group_wait: TimeDelta,
 }
 
 /// The result of a backtest.
@@ -31,25 +33,31 @@ pub struct Report {
     pub proposed: Vec<Outage>,
     /// Outages under the current policy, replayed from the same results.
     #[serde(rename = "present")]
-pub current: Vec<Outage>,
+    pub current: Vec<Outage>,
     /// Outages that actually occurred.
     #[serde(rename = "sent")]
-pub actual: Vec<Outage>,
+    pub actual: Vec<Outage>,
     #[serde(rename = "against_sent")]
-pub compared_to_actual: Vec<OutageComparison>,
+    pub compared_to_actual: Vec<OutageComparison>,
     #[serde(rename = "against_present")]
-pub compared_to_current: Vec<OutageComparison>,
+    pub compared_to_current: Vec<OutageComparison>,
     #[serde(rename = "read")]
-pub input_stats: InputStats,
+    pub input_stats: InputStats,
     /// Human-readable limitations of the backtest.
     #[serde(rename = "unknown")]
-pub caveats: Vec<String>,
+    pub caveats: Vec<String>,
 }
 
 /// Runs the backtest and compares its result with the `actual` incidents.
-pub fn build_report(params: &BacktestParams, history: &History, actual: Vec<Outage>, input_stats: InputStats) -> Report {
+pub fn build_report(
+    params: &BacktestParams,
+    history: &History,
+    actual: Vec<Outage>,
+    input_stats: InputStats,
+) -> Report {
     let BacktestParams { proposed, current, from, until, group_wait } = params;
-    let simulate = |spec| trim_before(run(history, ReplayPolicy::Override(spec), *group_wait, *until), *from);
+    let simulate =
+        |spec| trim_before(run(history, ReplayPolicy::Override(spec), *group_wait, *until), *from);
     let proposed_outages = simulate(proposed);
     let current_outages = simulate(current);
     let compared_to_actual = compare(&proposed_outages, &actual);
@@ -72,8 +80,9 @@ pub fn count_differences(comparisons: &[OutageComparison], difference: Differenc
 }
 
 fn summarise(proposed: &[Outage], actual: &[Outage], comparisons: &[OutageComparison]) -> String {
-    let count_notified =
-        |outages: &[Outage]| outages.iter().filter(|outage| outage.first_notified_at().is_some()).count();
+    let count_notified = |outages: &[Outage]| {
+        outages.iter().filter(|outage| outage.first_notified_at().is_some()).count()
+    };
     let total = |difference| count_differences(comparisons, difference);
     let outages = if count_notified(proposed) == 1 { "outage" } else { "outages" };
     format!(

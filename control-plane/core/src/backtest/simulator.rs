@@ -1,11 +1,16 @@
 //! Tracks a backtest's incidents in memory, mirroring how the database stores them.
 
-use super::{Outage, NotificationRecord};
+use super::{NotificationRecord, Outage};
 use crate::correlation::{Evaluation, RegionState, RegionView, Scope, Verdict};
 use crate::ids::IncidentId;
-use crate::incident::{Change, ClosureReason, EventKind, Input, OpenIncident, OutagePhase, Plan, close_unrecovered, flap, plan};
+use crate::incident::{
+    Change, ClosureReason, EventKind, Input, OpenIncident, OutagePhase, Plan, close_unrecovered,
+    flap, plan,
+};
 use crate::notification::NoticeKind;
-use crate::paging::{self, Candidate, PlannedAnnouncement, SuppressionReason, GroupingAttributes, PendingIntent};
+use crate::paging::{
+    self, Candidate, GroupingAttributes, PendingIntent, PlannedAnnouncement, SuppressionReason,
+};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -71,7 +76,12 @@ impl IncidentSimulator {
     }
 
     /// Runs the incident planner on `evaluation` and applies the resulting change.
-    pub(super) fn handle_evaluation(&mut self, spec: &MonitorSpec, evaluation: Evaluation, now: Timestamp) {
+    pub(super) fn handle_evaluation(
+        &mut self,
+        spec: &MonitorSpec,
+        evaluation: Evaluation,
+        now: Timestamp,
+    ) {
         if self.name != spec.name || self.labels != spec.labels {
             self.name.clone_from(&spec.name);
             self.labels.clone_from(&spec.labels);
@@ -102,7 +112,10 @@ impl IncidentSimulator {
     /// Closes all open incidents because the monitor is no longer being checked.
     pub(super) fn close_open_incidents(&mut self, ending: ClosureReason, now: Timestamp) {
         while let Some(open) = self.current_incident().map(|incident| incident.state.clone()) {
-            let Some(change) = close_unrecovered(&self.name, &self.labels, &open, ending, now) else { return };
+            let Some(change) = close_unrecovered(&self.name, &self.labels, &open, ending, now)
+            else {
+                return;
+            };
             self.settle_until = None;
             self.apply(change, None, now);
         }
@@ -117,13 +130,18 @@ impl IncidentSimulator {
         }
 
         let pending = (0u128..).zip(&self.incidents).filter(|(_, incident)| has_pending(incident));
-        let candidates = pending.map(|(index, incident)| self.paging_candidate(index, incident)).collect();
+        let candidates =
+            pending.map(|(index, incident)| self.paging_candidate(index, incident)).collect();
         let plan = paging::plan(&paging::Input { candidates, ..paging::Input::default() }, now);
         let to_index = |id: IncidentId| usize::try_from(id.as_u128()).unwrap_or(usize::MAX);
 
         for send in &plan.announcements {
-            let Some(incident) = self.incidents.get_mut(to_index(send.incident_id)) else { continue };
-            incident.remove_pending(|event| event == send.event_number || send.merged_events.contains(&event));
+            let Some(incident) = self.incidents.get_mut(to_index(send.incident_id)) else {
+                continue;
+            };
+            incident.remove_pending(|event| {
+                event == send.event_number || send.merged_events.contains(&event)
+            });
             incident.record_notification(send, now);
             incident.record_event(now);
         }
@@ -141,7 +159,9 @@ impl IncidentSimulator {
         }
 
         for fold in &plan.dismissals {
-            let Some(incident) = self.incidents.get_mut(to_index(fold.incident_id)) else { continue };
+            let Some(incident) = self.incidents.get_mut(to_index(fold.incident_id)) else {
+                continue;
+            };
             incident.remove_pending(|event| fold.events.contains(&event));
             incident.record_event(now);
         }
@@ -232,7 +252,9 @@ impl SimulatedIncident {
         if change.kind() == EventKind::Resolved {
             outage.resolved_at = Some(now);
         }
-        if (verdict_rank(change.verdict), change.scope) >= (verdict_rank(outage.verdict), outage.scope) {
+        if (verdict_rank(change.verdict), change.scope)
+            >= (verdict_rank(outage.verdict), outage.scope)
+        {
             (outage.verdict, outage.scope) = (change.verdict, change.scope);
         }
         if change.kind() != EventKind::Resolved {
@@ -306,10 +328,15 @@ impl SimulatedIncident {
     }
 
     fn update_phase(&mut self) {
-        let is_opening_pending = self.pending.iter().any(|pending| pending.kind == NoticeKind::Opened && !pending.is_low_priority);
+        let is_opening_pending = self
+            .pending
+            .iter()
+            .any(|pending| pending.kind == NoticeKind::Opened && !pending.is_low_priority);
         self.is_suppressed &= is_opening_pending;
-        self.state.phase =
-            OutagePhase::new(self.state.is_announced(), is_opening_pending.then_some(self.is_suppressed));
+        self.state.phase = OutagePhase::new(
+            self.state.is_announced(),
+            is_opening_pending.then_some(self.is_suppressed),
+        );
     }
 }
 

@@ -21,7 +21,11 @@ pub(super) fn parse_forwarded(lines: &[String]) -> Vec<Hop> {
 /// to hide the address appended by the proxy.
 fn parse_element(element: &str) -> Hop {
     let mut client = None;
-    for pair in split_outside_quotes(element, ';').into_iter().map(str::trim).filter(|pair| !pair.is_empty()) {
+    for pair in split_outside_quotes(element, ';')
+        .into_iter()
+        .map(str::trim)
+        .filter(|pair| !pair.is_empty())
+    {
         let (name, value) = pair.split_once('=')?;
         let value = unquote(value)?;
         if name.eq_ignore_ascii_case("for") {
@@ -148,13 +152,18 @@ mod tests {
 
     #[test]
     fn unclosed_quote_invalidates_element() {
-        for proxy_element in ["for=192.0.2.1", "for=\"[2001:db8::1]\"", "for=\"192.0.2.1:1\";host=\"a:1\""]
+        for proxy_element in
+            ["for=192.0.2.1", "for=\"[2001:db8::1]\"", "for=\"192.0.2.1:1\";host=\"a:1\""]
         {
             for client_input in
                 ["for=\"", "for=203.0.113.9;x=\"", "for=203.0.113.9;x=\"\\", "x=\"a\";y=\""]
             {
                 let line = format!("{client_input}, {proxy_element}");
-                assert_eq!(parse_forwarded(std::slice::from_ref(&line)).last(), Some(&None), "{line}");
+                assert_eq!(
+                    parse_forwarded(std::slice::from_ref(&line)).last(),
+                    Some(&None),
+                    "{line}"
+                );
             }
         }
     }

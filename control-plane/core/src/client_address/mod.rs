@@ -40,8 +40,10 @@ pub fn client_address(peer: IpAddr, headers: &ProxyHeaders, trusted: &[Cidr]) ->
         return peer;
     }
 
-    let chains =
-        [header::parse_forwarded(&headers.forwarded), header::parse_x_forwarded_for(&headers.x_forwarded_for)];
+    let chains = [
+        header::parse_forwarded(&headers.forwarded),
+        header::parse_x_forwarded_for(&headers.x_forwarded_for),
+    ];
     let mut clients =
         chains.iter().filter(|hops| !hops.is_empty()).map(|hops| find_client(hops, is_trusted));
     let first = clients.next().flatten();
@@ -93,7 +95,10 @@ mod tests {
         ] {
             assert_eq!(resolve_client(PROXY, &[], &[line]), client, "{line}");
         }
-        assert_eq!(resolve_client(PROXY, &[], &["203.0.113.9", "192.0.2.1, 10.0.0.2"]), "192.0.2.1");
+        assert_eq!(
+            resolve_client(PROXY, &[], &["203.0.113.9", "192.0.2.1, 10.0.0.2"]),
+            "192.0.2.1"
+        );
         assert_eq!(resolve_client(PROXY, &["for=203.0.113.9", "for=192.0.2.1"], &[]), "192.0.2.1");
         assert_eq!(resolve_client("::ffff:10.0.0.1", &[], &["::ffff:192.0.2.1"]), "192.0.2.1");
     }
@@ -120,6 +125,9 @@ mod tests {
     fn conflicting_headers_fall_back_to_peer() {
         assert_eq!(resolve_client(PROXY, &["for=203.0.113.9"], &["192.0.2.1"]), PROXY);
         assert_eq!(resolve_client(PROXY, &["for=unknown"], &["192.0.2.1"]), PROXY);
-        assert_eq!(resolve_client(PROXY, &["for=192.0.2.1"], &["192.0.2.1, 10.0.0.2"]), "192.0.2.1");
+        assert_eq!(
+            resolve_client(PROXY, &["for=192.0.2.1"], &["192.0.2.1, 10.0.0.2"]),
+            "192.0.2.1"
+        );
     }
 }

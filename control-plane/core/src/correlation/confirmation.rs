@@ -46,7 +46,7 @@ pub struct ConfirmationInput {
     pub confirm: bool,
     pub fail_after: u32,
     #[serde(rename = "timeout_ms")]
-pub timeout: TimeDelta,
+    pub timeout: TimeDelta,
     /// The evaluation that includes this failure.
     pub evaluation: Evaluation,
     /// Whether the agent that reported the failure is distrusted.
@@ -56,16 +56,16 @@ pub timeout: TimeDelta,
     pub last: Option<LastConfirmation>,
     /// When the first failure of the streak started.
     #[serde(rename = "streak_began")]
-pub streak_started_at: Timestamp,
+    pub streak_started_at: Timestamp,
     #[serde(rename = "recent")]
-pub recent_counts: ConfirmationCounts,
+    pub recent_counts: ConfirmationCounts,
 }
 
 /// A monitor's most recent confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastConfirmation {
     #[serde(rename = "asked_at")]
-pub requested_at: Timestamp,
+    pub requested_at: Timestamp,
     pub active: bool,
 }
 
@@ -74,12 +74,12 @@ pub requested_at: Timestamp,
 pub struct ConfirmationCounts {
     /// Confirmations triggered by this agent's failures.
     #[serde(rename = "of_origin")]
-pub agent_count: u32,
+    pub agent_count: u32,
     /// Confirmations that targeted this monitor's host.
     #[serde(rename = "of_host")]
-pub host_count: u32,
+    pub host_count: u32,
     #[serde(rename = "of_organisation")]
-pub organisation_count: u32,
+    pub organisation_count: u32,
 }
 
 impl ConfirmationCounts {
@@ -96,7 +96,8 @@ impl ConfirmationCounts {
     /// Returns `true` if there is budget for a recheck. A third of each limit is reserved for first
     /// failures.
     pub fn allows_recheck(self) -> bool {
-        self.host_count < MAX_PER_HOST * 2 / 3 && self.organisation_count < MAX_PER_ORGANISATION * 2 / 3
+        self.host_count < MAX_PER_HOST * 2 / 3
+            && self.organisation_count < MAX_PER_ORGANISATION * 2 / 3
     }
 }
 
@@ -106,10 +107,10 @@ impl ConfirmationCounts {
 pub enum Decision {
     /// Request confirmation checks from every region that has an agent.
     #[serde(rename = "ask")]
-Request {
+    Request {
         /// Agents stop after this many consecutive failures, or after the first success.
         #[serde(rename = "failures")]
-max_failures: u32,
+        max_failures: u32,
         /// Deadline after which agents no longer start the confirmation and its results are no
         /// longer awaited.
         expires_at: Timestamp,
@@ -127,32 +128,32 @@ max_failures: u32,
 pub enum SkipReason {
     /// The monitor's policy disables confirmation checks.
     #[serde(rename = "not_wanted")]
-Disabled,
+    Disabled,
     /// The verdict is already down, so there is nothing to confirm.
     AlreadyDown,
     /// Every region is already down, or the monitor has no regions.
     #[serde(rename = "nothing_to_ask")]
-NothingToConfirm,
+    NothingToConfirm,
     /// The agent that reported the failure is distrusted.
     #[serde(rename = "discredited")]
     Distrusted,
     /// A confirmation was already requested for this streak.
     #[serde(rename = "asked")]
-AlreadyRequested,
+    AlreadyRequested,
     /// A confirmation of this monitor is still running.
     Active,
     /// The last confirmation was requested less than [`COOLDOWN_MS`] ago.
     #[serde(rename = "rested")]
-Cooldown,
+    Cooldown,
     #[serde(rename = "origin_cap")]
-AgentLimit,
+    AgentLimit,
     #[serde(rename = "host_cap")]
-HostLimit,
+    HostLimit,
     #[serde(rename = "organisation_cap")]
-OrganisationLimit,
+    OrganisationLimit,
     /// No agent is available, or none supports confirmations.
     #[serde(rename = "nobody_to_ask")]
-NoAgentAvailable,
+    NoAgentAvailable,
 }
 
 impl SkipReason {
@@ -176,7 +177,10 @@ impl SkipReason {
     /// Returns `true` if the reason should be explained to users, because it isn't evident from the
     /// policy, the verdict or an existing confirmation.
     pub fn needs_explanation(self) -> bool {
-        !matches!(self, Self::Disabled | Self::AlreadyDown | Self::NothingToConfirm | Self::AlreadyRequested)
+        !matches!(
+            self,
+            Self::Disabled | Self::AlreadyDown | Self::NothingToConfirm | Self::AlreadyRequested
+        )
     }
 }
 
@@ -190,7 +194,9 @@ pub fn describe_skip_reason(reason: &str) -> String {
         "origin_cap" => {
             format!("the limit of {MAX_PER_AGENT} rounds a minute for one agent was reached")
         }
-        "host_cap" => format!("the limit of {MAX_PER_HOST} rounds a minute for one host was reached"),
+        "host_cap" => {
+            format!("the limit of {MAX_PER_HOST} rounds a minute for one host was reached")
+        }
         "organisation_cap" => {
             format!("the limit of {MAX_PER_ORGANISATION} rounds a minute was reached")
         }
@@ -204,7 +210,12 @@ pub fn describe_skip_reason(reason: &str) -> String {
 ///
 /// Failures after the first also qualify, because the first request may have been skipped for a
 /// temporary reason.
-pub fn may_request(failures: u32, fail_after: u32, streak_started_at: Timestamp, failed_at: Timestamp) -> bool {
+pub fn may_request(
+    failures: u32,
+    fail_after: u32,
+    streak_started_at: Timestamp,
+    failed_at: Timestamp,
+) -> bool {
     failures <= fail_after.max(2) || failed_at - streak_started_at <= RETRY_WINDOW
 }
 
@@ -223,11 +234,14 @@ fn skip_reason(input: &ConfirmationInput, now: Timestamp) -> Option<SkipReason> 
     let evaluation = &input.evaluation;
     let region_count = evaluation.regions.len();
     // Keep confirming while there is a failure rate, because it may have turned into a full outage.
-    let undecided = evaluation.regions_in(RegionState::Down).count() < region_count || evaluation.is_failure_rate();
+    let undecided = evaluation.regions_in(RegionState::Down).count() < region_count
+        || evaluation.is_failure_rate();
     let is_down = evaluation.verdict == Verdict::Down && !evaluation.is_failure_rate();
     // Ignore request times in the future, which mean that the clock has moved backwards.
-    let in_cooldown = |last: &LastConfirmation| (TimeDelta::ZERO..COOLDOWN).contains(&(now - last.requested_at));
-    let is_in_streak = |last: LastConfirmation| (input.streak_started_at..=now).contains(&last.requested_at);
+    let in_cooldown =
+        |last: &LastConfirmation| (TimeDelta::ZERO..COOLDOWN).contains(&(now - last.requested_at));
+    let is_in_streak =
+        |last: LastConfirmation| (input.streak_started_at..=now).contains(&last.requested_at);
 
     let rules = [
         (!input.confirm, SkipReason::Disabled),
@@ -245,9 +259,14 @@ fn skip_reason(input: &ConfirmationInput, now: Timestamp) -> Option<SkipReason> 
 }
 
 /// Returns `true` if a recheck may start at `now`.
-pub fn may_recheck(last: Option<LastConfirmation>, recent: ConfirmationCounts, now: Timestamp) -> bool {
+pub fn may_recheck(
+    last: Option<LastConfirmation>,
+    recent: ConfirmationCounts,
+    now: Timestamp,
+) -> bool {
     let is_busy = |last: LastConfirmation| {
-        last.active || (TimeDelta::ZERO..MIN_RECHECK_INTERVAL / 2).contains(&(now - last.requested_at))
+        last.active
+            || (TimeDelta::ZERO..MIN_RECHECK_INTERVAL / 2).contains(&(now - last.requested_at))
     };
     !last.is_some_and(is_busy) && recent.allows_recheck()
 }
@@ -303,13 +322,19 @@ mod tests {
 
     #[test]
     fn skip_reasons_have_distinct_descriptions() {
-        let reasons: Vec<SkipReason> =
-            SkipReason::VARIANTS.iter().copied().filter(|reason| reason.needs_explanation()).collect();
+        let reasons: Vec<SkipReason> = SkipReason::VARIANTS
+            .iter()
+            .copied()
+            .filter(|reason| reason.needs_explanation())
+            .collect();
         let descriptions: std::collections::BTreeSet<String> =
             reasons.iter().map(|reason| describe_skip_reason(reason.as_str())).collect();
         assert_eq!((descriptions.len(), reasons.len()), (7, 7));
         let fallback = |reason: &SkipReason| reason.as_str().replace('_', " ");
-        assert!(reasons.iter().all(|reason| !descriptions.contains(&fallback(reason))), "{descriptions:?}");
+        assert!(
+            reasons.iter().all(|reason| !descriptions.contains(&fallback(reason))),
+            "{descriptions:?}"
+        );
     }
 
     #[test]
@@ -328,11 +353,14 @@ mod tests {
         assert_eq!(reason_with(|input| input.distrusted = true), Some(SkipReason::Distrusted));
         let last = |requested_at, active| Some(LastConfirmation { requested_at, active });
         assert_eq!(
-            reason_with(|input| input.last = Some(LastConfirmation { requested_at: ts(1), active: true })),
+            reason_with(
+                |input| input.last = Some(LastConfirmation { requested_at: ts(1), active: true })
+            ),
             Some(SkipReason::Active)
         );
         assert_eq!(
-            reason_with(|input| input.last = Some(LastConfirmation { requested_at: ts(50_000), active: false })),
+            reason_with(|input| input.last =
+                Some(LastConfirmation { requested_at: ts(50_000), active: false })),
             Some(SkipReason::AlreadyRequested)
         );
 
@@ -347,13 +375,22 @@ mod tests {
         recent.last = last(ts(70_000), false);
         assert!(matches!(decide(&recent, ts(100_000)), Decision::Request { .. }));
 
-        assert_eq!(reason_with(|input| input.recent_counts.agent_count = MAX_PER_AGENT), Some(SkipReason::AgentLimit));
-        assert_eq!(reason_with(|input| input.recent_counts.host_count = MAX_PER_HOST), Some(SkipReason::HostLimit));
+        assert_eq!(
+            reason_with(|input| input.recent_counts.agent_count = MAX_PER_AGENT),
+            Some(SkipReason::AgentLimit)
+        );
+        assert_eq!(
+            reason_with(|input| input.recent_counts.host_count = MAX_PER_HOST),
+            Some(SkipReason::HostLimit)
+        );
         assert_eq!(
             reason_with(|input| input.recent_counts.organisation_count = MAX_PER_ORGANISATION),
             Some(SkipReason::OrganisationLimit)
         );
-        assert_eq!(decide(&input(&[Down, Down, Up]), ts(0)), Decision::Skip(SkipReason::AlreadyDown));
+        assert_eq!(
+            decide(&input(&[Down, Down, Up]), ts(0)),
+            Decision::Skip(SkipReason::AlreadyDown)
+        );
         assert_eq!(decide(&input(&[]), ts(0)), Decision::Skip(SkipReason::NothingToConfirm));
     }
 

@@ -20,11 +20,11 @@ pub struct ConfirmationDedup {
     pub id: ConfirmationId,
     /// The highest index that was counted.
     #[serde(rename = "index")]
-pub highest_index: u32,
+    pub highest_index: u32,
     /// Bit `k` is set if check `highest_index - k` was counted. Checks that fall outside the window
     /// are assumed to have been counted.
     #[serde(rename = "below")]
-pub bitmap: u64,
+    pub bitmap: u64,
 }
 
 impl ConfirmationDedup {
@@ -35,7 +35,8 @@ impl ConfirmationDedup {
     /// Returns `true` if `check` has already been counted.
     pub(super) fn contains(self, check: ConfirmationCheckId) -> bool {
         let offset = self.highest_index.checked_sub(check.index).filter(|_| self.id == check.id);
-        offset.is_some_and(|offset| self.bitmap.checked_shr(offset).is_none_or(|bits| bits & 1 == 1))
+        offset
+            .is_some_and(|offset| self.bitmap.checked_shr(offset).is_none_or(|bits| bits & 1 == 1))
     }
 
     fn with_check(self, check: ConfirmationCheckId) -> Self {
@@ -52,14 +53,20 @@ impl ConfirmationDedup {
     }
 
     /// Records the latest counted check. A check from a different round resets the window.
-    pub(super) fn record_latest(window: Option<Self>, check: Option<ConfirmationCheckId>) -> Option<Self> {
+    pub(super) fn record_latest(
+        window: Option<Self>,
+        check: Option<ConfirmationCheckId>,
+    ) -> Option<Self> {
         let Some(check) = check else { return window };
         let same_round = window.filter(|window| window.id == check.id);
         Some(same_round.map_or_else(|| Self::new(check), |window| window.with_check(check)))
     }
 
     /// Records a check that arrived out of order. Checks from an older round are ignored.
-    pub(super) fn record_late(window: Option<Self>, check: Option<ConfirmationCheckId>) -> Option<Self> {
+    pub(super) fn record_late(
+        window: Option<Self>,
+        check: Option<ConfirmationCheckId>,
+    ) -> Option<Self> {
         let Some(check) = check else { return window };
         Some(window.map_or_else(
             || Self::new(check),
@@ -95,8 +102,10 @@ mod tests {
     #[test]
     fn checks_outside_window_are_treated_as_duplicates() {
         let id = ConfirmationId::from_u128(1);
-        let window = ConfirmationDedup::record_latest(None, Some(ConfirmationCheckId { id, index: 100 }));
-        let contains = |index| window.is_some_and(|window| window.contains(ConfirmationCheckId { id, index }));
+        let window =
+            ConfirmationDedup::record_latest(None, Some(ConfirmationCheckId { id, index: 100 }));
+        let contains =
+            |index| window.is_some_and(|window| window.contains(ConfirmationCheckId { id, index }));
         assert_eq!([36, 37, 99, 100].map(contains), [true, false, false, true]);
     }
 }

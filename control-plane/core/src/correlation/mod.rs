@@ -11,29 +11,29 @@
 //! The quorum is based on all voting regions (see [`vote_exclusions`]), including those without
 //! data, so a faulty agent never makes it easier to reach.
 
-mod voting;
 pub mod confirmation;
 mod marks;
 mod streak;
 mod verdict;
 mod view;
+mod voting;
 
 use crate::time::TimeDelta;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub use voting::{VoteEligibility, VoteExclusion, can_check_target, vote_exclusions};
 pub use marks::{ConfirmationCheckId, ConfirmationDedup};
 pub use streak::{
-    CheckReport, MAX_REPORT_AGE, LatestCheck, SlotReport, StateRow, StreakCounter, TOKEN_SERVER_REASON,
-    ReportDisposition, is_inconclusive,
+    CheckReport, LatestCheck, MAX_REPORT_AGE, ReportDisposition, SlotReport, StateRow,
+    StreakCounter, TOKEN_SERVER_REASON, is_inconclusive,
 };
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
 pub(crate) use view::MAX_REPORTING_LAG;
 pub use view::{
-    DISTRUSTED, FAILURE_RATE, LastObservation, MonitorRegion, RegionAssignment, RegionFailureRate,
-    RegionView, AGENT_OFFLINE, last_observation, view,
+    AGENT_OFFLINE, DISTRUSTED, FAILURE_RATE, LastObservation, MonitorRegion, RegionAssignment,
+    RegionFailureRate, RegionView, last_observation, view,
 };
+pub use voting::{VoteEligibility, VoteExclusion, can_check_target, vote_exclusions};
 
 /// The state of one monitor in one region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -113,7 +113,7 @@ pub struct Thresholds {
     pub recover_after: u32,
     /// Age after which an observation no longer reflects the current state.
     #[serde(rename = "stale_after_ms")]
-pub stale_after: TimeDelta,
+    pub stale_after: TimeDelta,
 }
 
 impl Thresholds {

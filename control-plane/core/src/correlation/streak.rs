@@ -38,16 +38,16 @@ pub struct StateRow {
     pub failures: u32,
     pub successes: u32,
     #[serde(rename = "streak_began")]
-pub streak_started_at: Option<Timestamp>,
+    pub streak_started_at: Option<Timestamp>,
     #[serde(rename = "newest_slot")]
-pub latest_slot: i64,
+    pub latest_slot: i64,
     /// Start time of the latest counted check, even if it was inconclusive.
     #[serde(rename = "newest_at")]
-pub latest_check_at: Option<Timestamp>,
+    pub latest_check_at: Option<Timestamp>,
     /// Start time of the latest check that broke a streak, such as a success after failures. Checks
     /// that started earlier can no longer join a streak.
     #[serde(rename = "broken_at")]
-pub streak_broken_at: Option<Timestamp>,
+    pub streak_broken_at: Option<Timestamp>,
     /// The checks already counted from the latest confirmation round.
     #[serde(rename = "burst")]
     pub confirmation: Option<ConfirmationDedup>,
@@ -65,7 +65,11 @@ impl StateRow {
     /// Only the fields that order reports are kept.
     #[must_use]
     pub fn reset_after_distrust(self) -> Self {
-        Self { reason: Some(DISTRUSTED.to_owned()), streak_broken_at: self.latest_check_at, ..self.reset_to_unknown() }
+        Self {
+            reason: Some(DISTRUSTED.to_owned()),
+            streak_broken_at: self.latest_check_at,
+            ..self.reset_to_unknown()
+        }
     }
 
     /// Resets the state to unknown, keeping the fields that order reports.
@@ -150,13 +154,15 @@ impl SlotReport {
     /// Returns `true` for a successful scheduled check, which can't affect a monitor that is
     /// steadily up.
     pub fn is_routine(&self) -> bool {
-        self.as_check().is_some_and(|check| check.outcome == Outcome::Ok && check.confirmation.is_none())
+        self.as_check()
+            .is_some_and(|check| check.outcome == Outcome::Ok && check.confirmation.is_none())
     }
 
     /// Returns `true` for a scheduled check that is too old to change the region's state.
     pub fn is_too_old(&self, now: Timestamp) -> bool {
-        self.as_check()
-            .is_some_and(|check| check.confirmation.is_none() && now - check.started_at > MAX_REPORT_AGE)
+        self.as_check().is_some_and(|check| {
+            check.confirmation.is_none() && now - check.started_at > MAX_REPORT_AGE
+        })
     }
 
     /// Returns the check, or `None` if this report is about missed slots.
@@ -281,7 +287,12 @@ impl StreakCounter {
         let is_in_future = |at: Timestamp| at.saturating_since(now) > MAX_CLOCK_SKEW;
         self.latest = self.latest.filter(|latest| !is_in_future(latest.started_at));
         if let Some(row) = self.row.take_if(|row| row.latest_check_at.is_some_and(is_in_future)) {
-            let row = StateRow { latest_check_at: None, streak_broken_at: None, confirmation: None, ..row };
+            let row = StateRow {
+                latest_check_at: None,
+                streak_broken_at: None,
+                confirmation: None,
+                ..row
+            };
             self.row = Some(StateRow { latest_slot: i64::MIN, ..row.reset_to_unknown() });
         }
     }
@@ -305,7 +316,11 @@ impl StreakCounter {
     }
 
     /// Counts an out-of-order check, which started no later than `latest_check_at`.
-    fn count_late_report(&mut self, check: &CheckReport, latest_check_at: Timestamp) -> ReportDisposition {
+    fn count_late_report(
+        &mut self,
+        check: &CheckReport,
+        latest_check_at: Timestamp,
+    ) -> ReportDisposition {
         let slot = self.latest_slot_after(check);
         let Some(row) = &mut self.row else { return ReportDisposition::HistoryOnly };
         let is_stale = latest_check_at - check.started_at > self.thresholds.stale_after;
@@ -368,7 +383,8 @@ impl StreakCounter {
         if let Some(row) = &mut self.row {
             row.latest_slot = slot;
             row.latest_check_at = Some(check.started_at);
-            row.confirmation = ConfirmationDedup::record_latest(row.confirmation, check.confirmation);
+            row.confirmation =
+                ConfirmationDedup::record_latest(row.confirmation, check.confirmation);
             if failure_state != Some(RegionState::Unknown) {
                 row.observed_at = Some(check.started_at);
             }
@@ -428,7 +444,12 @@ impl StreakCounter {
         }
     }
 
-    fn apply_failure(&self, mut row: StateRow, check: &CheckReport, failure_state: RegionState) -> StateRow {
+    fn apply_failure(
+        &self,
+        mut row: StateRow,
+        check: &CheckReport,
+        failure_state: RegionState,
+    ) -> StateRow {
         if row.failure_state().is_some_and(|current| current != failure_state) {
             row.break_streak();
         }

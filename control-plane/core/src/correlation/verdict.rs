@@ -22,16 +22,16 @@ pub struct Evaluation {
     pub since: Option<Timestamp>,
     /// Number of regions that count towards the quorum.
     #[serde(rename = "seats")]
-pub voting_regions: u32,
+    pub voting_regions: u32,
     /// Number of regions that must be down for the monitor to be down.
     #[serde(rename = "needed")]
-pub quorum: u32,
+    pub quorum: u32,
     pub down: u32,
     pub degraded: u32,
     pub up: u32,
     /// Number of regions without data.
     #[serde(rename = "silent")]
-pub no_data: u32,
+    pub no_data: u32,
     /// The most common reason among the failing regions.
     pub cause: Option<String>,
     /// The voting regions. Non-voting regions are appended if there are too few voters to reach the
@@ -40,24 +40,24 @@ pub no_data: u32,
     /// Whether the verdict only persists because regions need more successes to recover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_prolonged")]
-pub is_recovering: bool,
+    pub is_recovering: bool,
     /// Time of the latest failure in a region that is down. Only set below the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "failed_at")]
-pub last_failed_at: Option<Timestamp>,
+    pub last_failed_at: Option<Timestamp>,
     /// When a degraded region last exceeded `warn.latency`, ignoring regions that have started to
     /// recover. Only set while the verdict is up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "slow_at")]
-pub last_slow_at: Option<Timestamp>,
+    pub last_slow_at: Option<Timestamp>,
     /// Whether failures are intermittent, so that an apparent recovery may be down to chance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_in_doubt")]
-pub is_recovery_uncertain: bool,
+    pub is_recovery_uncertain: bool,
     /// Percentage of checks that failed, if a failure rate was detected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "percent")]
-pub failure_percent: Option<u32>,
+    pub failure_percent: Option<u32>,
 }
 
 impl Evaluation {
@@ -98,7 +98,11 @@ impl Evaluation {
             Verdict::Degraded => &[Up, Unknown],
             Verdict::Up | Verdict::Unknown => return None,
         };
-        nth_transition_time(&self.regions, states, (self.voting_regions + 1).saturating_sub(self.quorum))
+        nth_transition_time(
+            &self.regions,
+            states,
+            (self.voting_regions + 1).saturating_sub(self.quorum),
+        )
     }
 
     /// Describes the region counts and the quorum in one sentence.
@@ -186,7 +190,12 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
 /// | down, degraded | The `q`th region to fail |
 /// | up | The region whose recovery left fewer than `q` failing |
 /// | unknown | The region whose missing data made a failing quorum possible |
-fn verdict_since(regions: &[RegionView], verdict: Verdict, voting_regions: u32, quorum: u32) -> Option<Timestamp> {
+fn verdict_since(
+    regions: &[RegionView],
+    verdict: Verdict,
+    voting_regions: u32,
+    quorum: u32,
+) -> Option<Timestamp> {
     use RegionState::{Degraded, Down, Unknown, Up};
     let (states, nth): (&[RegionState], u32) = match verdict {
         Verdict::Down => (&[Down], quorum),
@@ -198,7 +207,11 @@ fn verdict_since(regions: &[RegionView], verdict: Verdict, voting_regions: u32, 
 }
 
 /// Returns when the `nth` region (counting from 1) entered one of `states`.
-fn nth_transition_time(regions: &[RegionView], states: &[RegionState], nth: u32) -> Option<Timestamp> {
+fn nth_transition_time(
+    regions: &[RegionView],
+    states: &[RegionState],
+    nth: u32,
+) -> Option<Timestamp> {
     // `None` correctly sorts first, because it means that the transition predates the stored data.
     let is_in_states = |region: &&RegionView| states.contains(&region.state);
     let mut times: Vec<Option<Timestamp>> =
@@ -224,7 +237,8 @@ fn most_common_cause(regions: &[RegionView], verdict: Verdict) -> Option<String>
         }
 
         // Break ties alphabetically, so that the result is stable.
-        let most_common = votes.iter().max_by_key(|(reason, votes)| (**votes, std::cmp::Reverse(**reason)));
+        let most_common =
+            votes.iter().max_by_key(|(reason, votes)| (**votes, std::cmp::Reverse(**reason)));
         if let Some((reason, _)) = most_common {
             return Some((*reason).to_owned());
         }

@@ -1,6 +1,6 @@
 //! Derives the current state of a monitor in one region.
 
-use super::{VoteExclusion, RegionState, StateRow, is_inconclusive};
+use super::{RegionState, StateRow, VoteExclusion, is_inconclusive};
 use crate::agreement::RegionMismatch;
 use crate::assignment::Slots;
 use crate::ids::RegionId;
@@ -24,19 +24,19 @@ pub struct MonitorRegion {
     pub region_id: Option<RegionId>,
     /// The current assignment, if any.
     #[serde(rename = "held")]
-pub assignment: Option<RegionAssignment>,
+    pub assignment: Option<RegionAssignment>,
     pub row: Option<StateRow>,
     /// Set if the region observes a different value from other regions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "differs")]
-pub mismatch: Option<RegionMismatch>,
+    pub mismatch: Option<RegionMismatch>,
     /// Why the region doesn't count towards the quorum, if it is excluded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "no_vote")]
-pub vote_exclusion: Option<VoteExclusion>,
+    pub vote_exclusion: Option<VoteExclusion>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "rate")]
-pub failure_rate: Option<RegionFailureRate>,
+    pub failure_rate: Option<RegionFailureRate>,
 }
 
 /// The result of failure rate detection for a region (see `crate::failure_rate`).
@@ -46,7 +46,7 @@ pub enum RegionFailureRate {
     /// Some checks have failed intermittently, but more checks are needed to tell whether this will
     /// continue.
     #[serde(rename = "in_doubt")]
-Suspected,
+    Suspected,
     /// The failure rate puts the region in `state`, regardless of its latest results.
     Failing {
         state: RegionState,
@@ -70,7 +70,7 @@ pub struct RegionAssignment {
     pub first_slot: i64,
     pub slots: Slots,
     #[serde(rename = "predecessor_through")]
-pub predecessor_complete_through: Option<Timestamp>,
+    pub predecessor_complete_through: Option<Timestamp>,
     /// The time up to which all results have been received.
     pub complete_through: Option<Timestamp>,
     /// Whether the agent's results are ignored because it reports failures for targets that other
@@ -180,7 +180,10 @@ fn base_view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> 
         _ if is_failing => {}
         None => return unknown("pending", None),
         Some(reported_until) if !is_fresh(reported_until, stale_after, now) => {
-            return unknown(AGENT_OFFLINE, Some(reported_until.saturating_add(stale_after).min(now)));
+            return unknown(
+                AGENT_OFFLINE,
+                Some(reported_until.saturating_add(stale_after).min(now)),
+            );
         }
         Some(_) => {}
     }
@@ -242,16 +245,23 @@ pub fn last_observation(
 ) -> Option<LastObservation> {
     let assignment = region.assignment.as_ref()?;
     let first_due_at = assignment.slots.due_at(assignment.first_slot);
-    let complete_through = assignment.complete_through.filter(|complete_through| *complete_through >= first_due_at)?;
+    let complete_through =
+        assignment.complete_through.filter(|complete_through| *complete_through >= first_due_at)?;
     let Some(row) = region.row.as_ref().filter(|row| row.revision == assignment.revision) else {
-        let latest_due_at = assignment.slots.due_at(assignment.slots.first_after(complete_through) - 1);
+        let latest_due_at =
+            assignment.slots.due_at(assignment.slots.first_after(complete_through) - 1);
         // An agent this far behind is sending a backlog. Results may then arrive out of order, so a
         // missing row doesn't prove that the intervening slots succeeded.
         if now - complete_through > MAX_REPORTING_LAG {
             return None;
         }
-        let previous_due_at = latest_due_at.saturating_sub(assignment.slots.interval_ms).max(first_due_at);
-        let healthy = LastObservation { failing_since: None, healthy_since: Some(previous_due_at), at: latest_due_at };
+        let previous_due_at =
+            latest_due_at.saturating_sub(assignment.slots.interval_ms).max(first_due_at);
+        let healthy = LastObservation {
+            failing_since: None,
+            healthy_since: Some(previous_due_at),
+            at: latest_due_at,
+        };
         return is_fresh(complete_through, stale_after, now).then_some(healthy);
     };
 
@@ -259,11 +269,14 @@ pub fn last_observation(
     let is_failing = row.failures > 0;
     let inconclusive = row.reason.as_deref().is_some_and(is_inconclusive);
     let streak_start = match row.state {
-        RegionState::Up | RegionState::Degraded if !is_failing => row.since.max(row.streak_broken_at),
+        RegionState::Up | RegionState::Degraded if !is_failing => {
+            row.since.max(row.streak_broken_at)
+        }
         _ => row.streak_started_at,
     };
     let since = streak_start.map_or(at, |start| start.min(at));
-    let (failing_since, healthy_since) = if is_failing { (Some(since), None) } else { (None, Some(since)) };
+    let (failing_since, healthy_since) =
+        if is_failing { (Some(since), None) } else { (None, Some(since)) };
     (!(is_failing && inconclusive)).then_some(LastObservation { failing_since, healthy_since, at })
 }
 
@@ -326,8 +339,11 @@ mod tests {
 
     #[test]
     fn last_observation_includes_distrusted_agents() {
-        let healthy =
-            LastObservation { failing_since: None, healthy_since: Some(ts(998_000)), at: ts(999_000) };
+        let healthy = LastObservation {
+            failing_since: None,
+            healthy_since: Some(ts(998_000)),
+            at: ts(999_000),
+        };
         assert_eq!(last_observation(&test_region(None), ms(5_000), NOW), Some(healthy));
 
         let failing_region = test_region(Some((1, "connect_refused", NOW - ms(10))));

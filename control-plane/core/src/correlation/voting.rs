@@ -53,10 +53,10 @@ pub fn vote_exclusions(regions: &[VoteEligibility]) -> Vec<Option<VoteExclusion>
             region.assigned_at.is_some_and(|at| first_check.is_none_or(|first| at <= first));
         let has_vote = region.able_at.is_some() || (is_initial_region && !region.has_refused);
         if region.is_revoked {
-Some(VoteExclusion::Revoked)
-} else {
-(!has_vote).then_some(VoteExclusion::NeverAble)
-}
+            Some(VoteExclusion::Revoked)
+        } else {
+            (!has_vote).then_some(VoteExclusion::NeverAble)
+        }
     };
     regions.iter().map(exclusion_for).collect()
 }

@@ -3,7 +3,7 @@
 use super::{ComparedMonitor, ComparedRegion, DifferenceKind};
 use crate::correlation::RegionState;
 use crate::latency::Phase;
-use crate::notification::{sanitise_line, reason_label, summarise_failure};
+use crate::notification::{reason_label, sanitise_line, summarise_failure};
 use crate::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_protocol::date;
 use hyperverge_protocol::outcome::Reason;
@@ -78,13 +78,19 @@ impl ComparedMonitor {
     /// Regions check at different times, so a single slow check is enough shortly after a slowdown
     /// starts in another region.
     pub(super) fn is_slow_everywhere(&self) -> bool {
-        let latest_start =
-            self.regions.iter().filter_map(|region| Some(region.slowdown.as_ref()?.started_at)).max();
+        let latest_start = self
+            .regions
+            .iter()
+            .filter_map(|region| Some(region.slowdown.as_ref()?.started_at))
+            .max();
         let is_near_start = |at: Timestamp| {
-            latest_start.is_some_and(|start| at - start <= SLOWDOWN_CONFIRM_INTERVALS * self.interval + SLOWDOWN_CONFIRM_MARGIN)
+            latest_start.is_some_and(|start| {
+                at - start <= SLOWDOWN_CONFIRM_INTERVALS * self.interval + SLOWDOWN_CONFIRM_MARGIN
+            })
         };
         let is_slow = |region: &ComparedRegion| {
-            region.slowdown.is_some() || (region.is_above_baseline == Some(true) && is_near_start(region.checked_at))
+            region.slowdown.is_some()
+                || (region.is_above_baseline == Some(true) && is_near_start(region.checked_at))
         };
         let mut responding = self.regions.iter().filter(|region| region.is_responding());
         responding.clone().count() > 1 && responding.all(is_slow)
@@ -131,30 +137,38 @@ pub(super) fn collect_findings(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
 }
 
 pub(super) fn find_slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
-    let slow = monitor.regions.iter().filter(|region| region.is_responding()).filter_map(|region| {
-        let slowdown = region.slowdown.as_ref()?;
-        Some(Finding {
-            cause: slowdown.phase.map(Phase::as_str),
-            since: slowdown.started_at,
-            magnitude: slowdown.observed,
-            ..monitor.new_finding(region, DifferenceKind::Slow, slowdown.summary())
-        })
-    });
+    let slow =
+        monitor.regions.iter().filter(|region| region.is_responding()).filter_map(|region| {
+            let slowdown = region.slowdown.as_ref()?;
+            Some(Finding {
+                cause: slowdown.phase.map(Phase::as_str),
+                since: slowdown.started_at,
+                magnitude: slowdown.observed,
+                ..monitor.new_finding(region, DifferenceKind::Slow, slowdown.summary())
+            })
+        });
     if !monitor.is_slow_everywhere() {
         return slow.collect();
     }
 
     let unresponsive = monitor.regions.iter().filter(|region| !region.is_responding());
-    let other_regions = unresponsive.map(OtherRegionsStatus::from_region).max().unwrap_or(OtherRegionsStatus::NoRegion);
+    let other_regions = unresponsive
+        .map(OtherRegionsStatus::from_region)
+        .max()
+        .unwrap_or(OtherRegionsStatus::NoRegion);
     // A global slowdown starts when the last region becomes slow.
     let last = slow.max_by_key(|finding| finding.since);
     last.map(|last| Finding { region: None, other_regions, ..last }).into_iter().collect()
 }
 
 /// Returns a finding if `region` has a failure or warning that another region doesn't share.
-fn find_regional_failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedRegion) -> Option<Finding<'a>> {
+fn find_regional_failure<'a>(
+    monitor: &'a ComparedMonitor,
+    region: &'a ComparedRegion,
+) -> Option<Finding<'a>> {
     let reason = region.reason.as_deref()?;
-    let responding = monitor.regions.iter().filter(|other| other.is_responding() && other.name != region.name);
+    let responding =
+        monitor.regions.iter().filter(|other| other.is_responding() && other.name != region.name);
     let kind = match region.state {
         RegionState::Down if responding.clone().count() > 0 => DifferenceKind::Failing,
         RegionState::Degraded if monitor.is_up_in_any_region() => match Reason::parse(reason) {
@@ -165,14 +179,24 @@ fn find_regional_failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedR
         _ => return None,
     };
 
-    let mut detail = sanitise_line(&summarise_failure(reason, region.message.as_deref(), region.failure.as_deref()));
+    let mut detail = sanitise_line(&summarise_failure(
+        reason,
+        region.message.as_deref(),
+        region.failure.as_deref(),
+    ));
     let addresses: Vec<&String> = responding.filter_map(|other| other.address.as_ref()).collect();
     if let (Some(address), Some(other_address)) = (&region.address, addresses.first())
         && !addresses.contains(&address)
     {
-        detail = sanitise_line(&format!("{detail} at {address}; another region reaches {other_address}"));
+        detail = sanitise_line(&format!(
+            "{detail} at {address}; another region reaches {other_address}"
+        ));
     }
-    Some(Finding { cause: Some(reason), detail, ..monitor.new_finding(region, kind, reason_label(reason)) })
+    Some(Finding {
+        cause: Some(reason),
+        detail,
+        ..monitor.new_finding(region, kind, reason_label(reason))
+    })
 }
 
 /// Returns a finding if at least half of the regions see a newer certificate than `region`.
@@ -181,9 +205,14 @@ fn find_outdated_certificate<'a>(
     region: &'a ComparedRegion,
 ) -> Option<Finding<'a>> {
     let certificate = region.certificate.filter(|_| region.is_responding())?;
-    let certificates = monitor.regions.iter().filter(|other| other.is_responding()).filter_map(|other| other.certificate);
-    let newer =
-        certificates.clone().filter(|other| other.expires_s.saturating_sub(certificate.expires_s) > MAX_CERTIFICATE_EXPIRY_GAP_S);
+    let certificates = monitor
+        .regions
+        .iter()
+        .filter(|other| other.is_responding())
+        .filter_map(|other| other.certificate);
+    let newer = certificates.clone().filter(|other| {
+        other.expires_s.saturating_sub(certificate.expires_s) > MAX_CERTIFICATE_EXPIRY_GAP_S
+    });
     let is_widespread = 2 * newer.clone().count() >= certificates.count();
     let first_newer = newer.min_by_key(|cert| cert.since).filter(|_| is_widespread)?;
 
@@ -193,7 +222,13 @@ fn find_outdated_certificate<'a>(
     let newer_expiry_date = format_date(first_newer.expires_s);
     Some(Finding {
         since: certificate.since.max(first_newer.since),
-        detail: format!("the certificate expires on {expiry_date}, elsewhere on {newer_expiry_date}"),
-        ..monitor.new_finding(region, DifferenceKind::Certificate, "an older certificate".to_owned())
+        detail: format!(
+            "the certificate expires on {expiry_date}, elsewhere on {newer_expiry_date}"
+        ),
+        ..monitor.new_finding(
+            region,
+            DifferenceKind::Certificate,
+            "an older certificate".to_owned(),
+        )
     })
 }

@@ -9,8 +9,8 @@ use super::finding::{Finding, find_slowdowns};
 use super::{ComparedMonitor, ComparedRegion, group_findings};
 use crate::correlation::{Scope, Verdict};
 use crate::incident::{
-    Change, Resolution, Condition, Details, EventKind, Failure, Incident, LatencySubject, NotifyPolicy,
-    OpenIncident, reconcile,
+    Change, Condition, Details, EventKind, Failure, Incident, LatencySubject, NotifyPolicy,
+    OpenIncident, Resolution, reconcile,
 };
 use crate::latency::SlowdownEndReason;
 use crate::notification::suppression::Suppression;
@@ -65,20 +65,32 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
         let Incident { verdict, scope, started_at, opened_at, .. } = *incident;
         let cause = incident.cause.clone();
         let details = incident.details.clone();
-        let open = OpenIncident { cause, details, ..OpenIncident::new(verdict, scope, started_at, opened_at) };
+        let open = OpenIncident {
+            cause,
+            details,
+            ..OpenIncident::new(verdict, scope, started_at, opened_at)
+        };
         let name = &incident.subject_name;
         let change = reconcile(Some(&open), condition, now);
-        let is_resolved = change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved);
+        let is_resolved =
+            change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved);
         let recovered_at = end.filter(|_| is_resolved).map(|(at, _)| at.max(started_at));
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at }));
     }
 
-    for (id, findings) in findings_by_subject.into_iter().filter(|(_, findings)| findings.iter().any(is_slow_now)) {
+    for (id, findings) in
+        findings_by_subject.into_iter().filter(|(_, findings)| findings.iter().any(is_slow_now))
+    {
         let name = findings[0].region.map_or("all regions", |region| &region.name);
-        let interval_ms =
-            findings.iter().map(|finding| finding.monitor.interval).max().unwrap_or(TimeDelta::ZERO);
-        let delay = input.group_wait.max(interval_ms.min(MAX_GROUPING_DELAY) + TimeDelta::from_secs(5));
-        let failure = Failure { notify: NotifyPolicy::IfNewOrWorse { delay }, ..build_failure(&findings) };
+        let interval_ms = findings
+            .iter()
+            .map(|finding| finding.monitor.interval)
+            .max()
+            .unwrap_or(TimeDelta::ZERO);
+        let delay =
+            input.group_wait.max(interval_ms.min(MAX_GROUPING_DELAY) + TimeDelta::from_secs(5));
+        let failure =
+            Failure { notify: NotifyPolicy::IfNewOrWorse { delay }, ..build_failure(&findings) };
         let change = reconcile(None, failure.into(), now);
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at: None }));
     }
@@ -87,23 +99,31 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
 
 /// Returns the unsuppressed findings keyed by subject ID, and the IDs of all subjects that are
 /// still slow.
-fn collect_slow_subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding<'a>>>, BTreeSet<String>) {
+fn collect_slow_subjects<'a>(
+    input: &Input<'a>,
+) -> (BTreeMap<String, Vec<Finding<'a>>>, BTreeSet<String>) {
     let mut findings_by_subject = BTreeMap::<_, Vec<_>>::new();
     let mut still_slow = BTreeSet::new();
     for monitor in input.monitors {
-        let matches_monitor = |suppression: &Suppression| suppression.matchers.matches_monitor(&monitor.name, &monitor.labels);
+        let matches_monitor = |suppression: &Suppression| {
+            suppression.matchers.matches_monitor(&monitor.name, &monitor.labels)
+        };
         let is_suppressed = input.suppressions.iter().any(matches_monitor);
-        for labels in input.selectors.iter().filter(|selector| has_labels(&monitor.labels, selector)) {
+        for labels in
+            input.selectors.iter().filter(|selector| has_labels(&monitor.labels, selector))
+        {
             let subject_id = |region: Option<&ComparedRegion>| {
-                LatencySubject { region_id: region.map(|region| region.id), labels: labels.clone() }.id()
+                LatencySubject { region_id: region.map(|region| region.id), labels: labels.clone() }
+                    .id()
             };
             let slow = monitor.regions.iter().filter(|region| region.slowdown.is_some());
             still_slow.extend(slow.map(Some).map(subject_id));
 
             // Only a check within the baseline counts as a recovery. Failures and missing data
             // don't.
-            let is_within_baseline =
-                |region: &ComparedRegion| region.slowdown.is_none() && region.is_above_baseline == Some(false);
+            let is_within_baseline = |region: &ComparedRegion| {
+                region.slowdown.is_none() && region.is_above_baseline == Some(false)
+            };
             if monitor.is_slow_everywhere()
                 || (monitor.regions.len() > 1 && !monitor.regions.iter().any(is_within_baseline))
             {
@@ -111,7 +131,10 @@ fn collect_slow_subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding
             }
             if !is_suppressed {
                 for finding in find_slowdowns(monitor) {
-                    findings_by_subject.entry(subject_id(finding.region)).or_default().push(finding);
+                    findings_by_subject
+                        .entry(subject_id(finding.region))
+                        .or_default()
+                        .push(finding);
                 }
             }
         }
@@ -124,7 +147,9 @@ fn collect_slow_subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding
 /// This avoids opening an incident for the last region to recover, or for a single outlier while
 /// another region is slow.
 fn is_slow_now(finding: &Finding<'_>) -> bool {
-    let is_slow = |region: &ComparedRegion| region.slowdown.is_some() && region.is_above_baseline == Some(true);
+    let is_slow = |region: &ComparedRegion| {
+        region.slowdown.is_some() && region.is_above_baseline == Some(true)
+    };
     let slow_regions = finding.monitor.regions.iter().filter(|region| is_slow(region));
     finding.region.map_or_else(|| slow_regions.count() > 1, is_slow)
 }
@@ -147,7 +172,11 @@ fn build_failure(findings: &[Finding<'_>]) -> Failure {
     // Response times change with every check, so only update the incident when its region, its
     // monitors or the status of the other regions changes.
     let region_name = representative.region.map_or("", |region| &region.name);
-    let members = [format!("in {region_name}"), format!("elsewhere {}", representative.other_regions as u8), names];
+    let members = [
+        format!("in {region_name}"),
+        format!("elsewhere {}", representative.other_regions as u8),
+        names,
+    ];
     Failure {
         verdict: Verdict::Degraded,
         scope: if representative.region.is_some() { Scope::Local } else { Scope::Global },
@@ -169,7 +198,8 @@ fn resolution_condition(
         Resolution::for_warning(summary, REASON)
     };
 
-    let recovered_at = end.filter(|(_, ending)| *ending == SlowdownEndReason::Recovered).map(|(at, _)| at);
+    let recovered_at =
+        end.filter(|(_, ending)| *ending == SlowdownEndReason::Recovered).map(|(at, _)| at);
     match (
         Proof::from_observation(
             recovered_at.map(Observation::NormalLatency),
@@ -184,11 +214,12 @@ fn resolution_condition(
         }
         (proof @ Some(_), _) => resolution("is over").resolve_if_recovered(proof),
         (_, Some((_, SlowdownEndReason::Adopted))) => {
-            resolution("has lasted so long that it counts as usual").resolve_without_recovery(recovery::ClosureReason::NewBaseline)
+            resolution("has lasted so long that it counts as usual")
+                .resolve_without_recovery(recovery::ClosureReason::NewBaseline)
         }
-        _ => {
-            resolution("cannot be followed any more: the monitors fail, were changed, or have no data")
-                .resolve_without_recovery(recovery::ClosureReason::Unobserved)
-        }
+        _ => resolution(
+            "cannot be followed any more: the monitors fail, were changed, or have no data",
+        )
+        .resolve_without_recovery(recovery::ClosureReason::Unobserved),
     }
 }

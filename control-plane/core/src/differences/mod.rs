@@ -17,7 +17,7 @@ use crate::words::words;
 use hyperverge_protocol::failure::FailureDetails;
 use std::collections::BTreeMap;
 
-pub use finding::{OtherRegionsStatus, Finding};
+pub use finding::{Finding, OtherRegionsStatus};
 
 /// A monitor and the current observations from each of its regions.
 #[derive(Debug, Clone)]
@@ -87,7 +87,9 @@ impl Difference<'_> {
         };
         let since = format_utc(*since);
         let other_regions = other_regions.description();
-        format!("{location}: {description} since {since}, for {monitors}. {other_regions}").trim_end().to_owned()
+        format!("{location}: {description} since {since}, for {monitors}. {other_regions}")
+            .trim_end()
+            .to_owned()
     }
 }
 
@@ -118,6 +120,8 @@ fn group_findings<'a>(findings: impl IntoIterator<Item = Finding<'a>>) -> Vec<Di
     };
 
     let mut differences: Vec<Difference<'a>> = groups.into_values().map(merge).collect();
-    differences.sort_by_key(|difference| (difference.representative.kind, std::cmp::Reverse(difference.findings.len())));
+    differences.sort_by_key(|difference| {
+        (difference.representative.kind, std::cmp::Reverse(difference.findings.len()))
+    });
     differences
 }

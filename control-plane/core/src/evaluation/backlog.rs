@@ -2,7 +2,7 @@
 //! so they don't show the target's current state.
 
 use super::MonitorSnapshot;
-use crate::correlation::{MAX_REPORTING_LAG, Evaluation, RegionState, RegionView, Verdict};
+use crate::correlation::{Evaluation, MAX_REPORTING_LAG, RegionState, RegionView, Verdict};
 use crate::time::{TimeDelta, Timestamp};
 
 /// A backlog is considered to still be arriving for this long after its latest batch.
@@ -20,7 +20,8 @@ pub(super) fn is_catching_up(
     let MonitorSnapshot { monitor, state, incident, results_delayed_until } = snapshot;
     let is_behind = |view: &RegionView| {
         let region = monitor.regions.iter().find(|region| region.region == view.region);
-        let complete_through = region.and_then(|region| region.assignment.as_ref()?.complete_through);
+        let complete_through =
+            region.and_then(|region| region.assignment.as_ref()?.complete_through);
         complete_through.is_some_and(|at| now - at > MAX_REPORTING_LAG)
     };
     (state.verdict, evaluation.verdict) == (Verdict::Unknown, Verdict::Up)

@@ -7,10 +7,11 @@
 //! Each new confirmation immediately counts towards the rate limits. One batch with a thousand
 //! first failures therefore triggers no more confirmations than a thousand batches with one each.
 
-use super::{FailureStreak, MonitorChanges, RecheckAvailability, MonitorWithRegions};
+use super::{FailureStreak, MonitorChanges, MonitorWithRegions, RecheckAvailability};
 use crate::correlation::Evaluation;
 use crate::correlation::confirmation::{
-    Decision, ConfirmationInput, LastConfirmation, RECHECK_ORIGIN, ConfirmationCounts, SkipReason, decide, max_duration, may_recheck,
+    ConfirmationCounts, ConfirmationInput, Decision, LastConfirmation, RECHECK_ORIGIN, SkipReason,
+    decide, max_duration, may_recheck,
 };
 use crate::failure_rate::FailureRateRule;
 use crate::ids::{ConfirmationId, MonitorId, RegionId};
@@ -98,7 +99,8 @@ pub fn confirm<'a>(
             }
         });
 
-        let recheck = || changes.is_recheck_due.then(|| budget.try_recheck(monitor, new_id, now))?;
+        let recheck =
+            || changes.is_recheck_due.then(|| budget.try_recheck(monitor, new_id, now))?;
         if let Some((confirmation, regions)) = requested.or_else(recheck) {
             budget.recent.push((confirmation.agent_id.clone(), confirmation.host.clone(), 1));
             confirmations.requested.push((confirmation, regions));
@@ -119,18 +121,22 @@ impl ConfirmationBudget {
     /// `recent` field to be loaded.
     pub fn has_capacity(&self, monitor: &MonitorWithRegions, changes: &MonitorChanges) -> bool {
         let host = monitor.spec.connection_host();
-        changes.streaks.iter().any(|streak| self.recent_counts(&streak.agent_id, &host).reached_limit().is_none())
-            || (changes.is_recheck_due && self.recheck_availability(monitor) == RecheckAvailability::Available)
+        changes
+            .streaks
+            .iter()
+            .any(|streak| self.recent_counts(&streak.agent_id, &host).reached_limit().is_none())
+            || (changes.is_recheck_due
+                && self.recheck_availability(monitor) == RecheckAvailability::Available)
     }
 
     /// Returns whether the rate limits allow rechecking `monitor`. Only requires the `recent` field
     /// to be loaded.
     pub fn recheck_availability(&self, monitor: &MonitorWithRegions) -> RecheckAvailability {
         if self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host()).allows_recheck() {
-RecheckAvailability::Available
-} else {
-RecheckAvailability::RateLimited
-}
+            RecheckAvailability::Available
+        } else {
+            RecheckAvailability::RateLimited
+        }
     }
 
     fn try_confirm(
@@ -142,7 +148,8 @@ RecheckAvailability::RateLimited
         now: Timestamp,
     ) -> Result<ConfirmationRound, SkipReason> {
         let spec = &monitor.spec;
-        let region = monitor.regions.iter().find(|region| region.region_id == Some(streak.region_id));
+        let region =
+            monitor.regions.iter().find(|region| region.region_id == Some(streak.region_id));
         let rule = FailureRateRule::from_regions(spec, &monitor.regions);
         let outage_after = rule.and_then(|rule| monitor.recent_checks.outage_threshold(&rule));
         let input = ConfirmationInput {
@@ -163,7 +170,8 @@ RecheckAvailability::RateLimited
             Decision::Request { max_failures, .. } => max_failures,
         };
         let origin = Some((streak.region_id, streak.agent_id.clone()));
-        self.build_round(monitor, (origin, failures), new_id, now).ok_or(SkipReason::NoAgentAvailable)
+        self.build_round(monitor, (origin, failures), new_id, now)
+            .ok_or(SkipReason::NoAgentAvailable)
     }
 
     /// Plans one extra check in every region, if the rate limits allow it.
@@ -189,7 +197,8 @@ RecheckAvailability::RateLimited
     ) -> Option<ConfirmationRound> {
         let regions = self.capable_agents(monitor);
         let (first_region, _) = regions.first()?;
-        let (region_id, agent_id) = origin.unwrap_or_else(|| (*first_region, RECHECK_ORIGIN.to_owned()));
+        let (region_id, agent_id) =
+            origin.unwrap_or_else(|| (*first_region, RECHECK_ORIGIN.to_owned()));
         let max_lifetime = TimeDelta::from_std(MAX_CONFIRMATION_TTL);
         let confirmation = NewConfirmation {
             id: new_id(),
@@ -200,7 +209,8 @@ RecheckAvailability::RateLimited
             host: monitor.spec.connection_host(),
             max_failures,
             requested_at: now,
-            expires_at: now.saturating_add(max_duration(max_failures, timeout(monitor)).min(max_lifetime)),
+            expires_at: now
+                .saturating_add(max_duration(max_failures, timeout(monitor)).min(max_lifetime)),
         };
         Some((confirmation, regions))
     }

@@ -2,7 +2,7 @@
 
 use super::OutdatedHistory;
 use crate::correlation::{
-    CheckReport, MAX_REPORT_AGE, MonitorRegion, LatestCheck, RegionState, SlotReport, StateRow,
+    CheckReport, LatestCheck, MAX_REPORT_AGE, MonitorRegion, RegionState, SlotReport, StateRow,
     StreakCounter, Thresholds, confirmation, is_inconclusive,
 };
 use crate::failure_rate::{FailureRateRule, RecentChecks};
@@ -40,8 +40,9 @@ pub fn count_reports(
     let mut recovered = None;
     let mut outdated_history = None;
     let state = |counter: &StreakCounter| counter.row().map_or(RegionState::Up, |row| row.state);
-    let mut latest_check_at =
-        counter.row().map_or(previous_check.map(|check| check.started_at), |row| row.latest_check_at);
+    let mut latest_check_at = counter
+        .row()
+        .map_or(previous_check.map(|check| check.started_at), |row| row.latest_check_at);
 
     for report in reports {
         let previous_state = state(&counter);
@@ -76,8 +77,8 @@ pub fn count_reports(
 
     let row = counter.into_row();
     let streak_started_at = failing_since(row.as_ref()).filter(|_| needs_confirmation);
-    let recovered =
-        recovered.or_else(|| recovery_row_after_edit(row_before_edit?, revision, first_started_at?));
+    let recovered = recovered
+        .or_else(|| recovery_row_after_edit(row_before_edit?, revision, first_started_at?));
     let recovered = recovered.filter(|_| row.is_none());
     let recovery_row = recovered.map(|row| StateRow { observed_at: latest_check_at, ..row });
     RegionUpdate { row, streak_started_at, recovery_row, outdated_history }
@@ -92,7 +93,9 @@ pub fn update_failure_rate<'a>(
 ) {
     let is_trusted = |region_id: RegionId| {
         let region = regions.iter().find(|region| region.region_id == Some(region_id));
-        region.and_then(|region| region.assignment.as_ref()).is_some_and(|assignment| !assignment.distrusted)
+        region
+            .and_then(|region| region.assignment.as_ref())
+            .is_some_and(|assignment| !assignment.distrusted)
     };
     let mut checks: Vec<(RegionId, &CheckReport)> =
         reports.filter_map(|(region_id, report)| Some((region_id, report.as_check()?))).collect();
@@ -109,7 +112,11 @@ pub fn update_failure_rate<'a>(
 
 /// Builds the recovery row for a region whose first check after an edit succeeded. Returns `None`
 /// if the region wasn't failing before the edit.
-fn recovery_row_after_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Option<StateRow> {
+fn recovery_row_after_edit(
+    row: StateRow,
+    revision: i64,
+    started_at: Timestamp,
+) -> Option<StateRow> {
     let since = row.streak_started_at.filter(|_| row.successes > 0).or(Some(started_at));
     let state = RegionState::Up;
     let reason = None;

@@ -4,11 +4,11 @@ use super::backlog::is_catching_up;
 use super::restart::{is_awaiting_restarted_region, was_recently_edited};
 use super::state::next_state;
 use super::{
-    FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, OutdatedHistory, RegionReports,
-    MonitorWithRegions, update_failure_rate, count_reports,
+    FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, MonitorWithRegions,
+    OutdatedHistory, RegionReports, count_reports, update_failure_rate,
 };
 use crate::correlation::{
-    Evaluation, VoteExclusion, RegionState, Scope, Thresholds, Verdict, is_inconclusive,
+    Evaluation, RegionState, Scope, Thresholds, Verdict, VoteExclusion, is_inconclusive,
 };
 use crate::failure_rate::RecentChecks;
 use crate::incident::{EventKind, Input, OpenIncident, Plan, plan, recovered_at};
@@ -53,9 +53,13 @@ pub(super) fn evaluate_with_override(
 
     // Require the previous verdict to be unknown too, because a new verdict's start time may be
     // backdated.
-    let is_still_unknown = (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
+    let is_still_unknown =
+        (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
     let missing_since = results_delayed_until.map_or(next.since, |until| until.max(next.since));
-    let revoked = monitor.regions.iter().filter(|region| region.vote_exclusion == Some(VoteExclusion::Revoked));
+    let revoked = monitor
+        .regions
+        .iter()
+        .filter(|region| region.vote_exclusion == Some(VoteExclusion::Revoked));
     let input = Input {
         unknown_since: is_still_unknown.then(|| monitor.results_missing_since(missing_since)),
         open_incident: incident.clone(),
@@ -73,15 +77,21 @@ pub(super) fn evaluate_with_override(
 
     let Plan { change, settle_until, transitions } =
         if is_awaiting_restarted_region(snapshot, &input.evaluation, now)
-            || is_failure_spreading(snapshot, &input.evaluation, now) {
-next.scope = Some(Scope::Local);
-                Plan { change: None, settle_until: input.settle_until, transitions: input.transitions.clone() }
-} else {
-plan(&input, now)
-};
+            || is_failure_spreading(snapshot, &input.evaluation, now)
+        {
+            next.scope = Some(Scope::Local);
+            Plan {
+                change: None,
+                settle_until: input.settle_until,
+                transitions: input.transitions.clone(),
+            }
+        } else {
+            plan(&input, now)
+        };
     (next.settle_until, next.turns) = (settle_until, transitions);
 
-    let lacks_recovery_proof = |open: &OpenIncident| change.is_none() && open.recovery_proof(&input.evaluation).is_none();
+    let lacks_recovery_proof =
+        |open: &OpenIncident| change.is_none() && open.recovery_proof(&input.evaluation).is_none();
     if next.verdict == Verdict::Up && incident.as_ref().is_some_and(lacks_recovery_proof) {
         // Set a scope so that the monitor keeps being evaluated until the failed regions report
         // again or are removed.
@@ -92,10 +102,14 @@ plan(&input, now)
         changes.recovered_at = Some(recovered_at(&input, now));
         let outage = incident.as_ref().filter(|open| open.max_down_scope.is_some());
         let all_regions_have_data = input.evaluation.no_data == 0;
-        let is_time_unknown = changes.recovered_at == Some(now) && !reports.is_empty() && all_regions_have_data;
+        let is_time_unknown =
+            changes.recovered_at == Some(now) && !reports.is_empty() && all_regions_have_data;
         // A region without data may have observed the recovery first, and report it later.
-        let is_uncertain = |open: &OpenIncident| is_time_unknown || !open.failed_regions_without_data(&input.evaluation).is_empty();
-        changes.is_recovery_uncertain = outage.is_some_and(is_uncertain) || was_recently_edited(monitor, now);
+        let is_uncertain = |open: &OpenIncident| {
+            is_time_unknown || !open.failed_regions_without_data(&input.evaluation).is_empty()
+        };
+        changes.is_recovery_uncertain =
+            outage.is_some_and(is_uncertain) || was_recently_edited(monitor, now);
         changes.has_remaining_warning = incident.as_ref().is_some_and(|open| {
             open.has_open_warning || (open.is_outage() && input.evaluation.scope.is_some())
         });
@@ -125,7 +139,8 @@ fn invalidate_history(
     let resolved = incident.as_ref().zip(changes.recovered_at);
     let resolved = resolved.map(|(open, at)| open.started_at.max(at - HISTORY_LOOKBACK));
     for from in verdict_changed_at.into_iter().chain(resolved) {
-        changes.outdated_history = OutdatedHistory { from, is_late: false }.merge(changes.outdated_history);
+        changes.outdated_history =
+            OutdatedHistory { from, is_late: false }.merge(changes.outdated_history);
     }
 
     // Results that were already stale on arrival don't set a recovery time, so it has to come from
@@ -133,9 +148,12 @@ fn invalidate_history(
     let is_estimated = state.verdict == Verdict::Unknown
         && [next.recovered_at, changes.recovered_at].contains(&Some(now))
         && !was_recently_edited(monitor, now);
-    if let Some(open) = incident.as_ref().filter(|open| is_estimated && open.max_down_scope.is_some()) {
+    if let Some(open) =
+        incident.as_ref().filter(|open| is_estimated && open.max_down_scope.is_some())
+    {
         let from = open.started_at.max(now - HISTORY_LOOKBACK);
-        changes.outdated_history = OutdatedHistory { from, is_late: true }.merge(changes.outdated_history);
+        changes.outdated_history =
+            OutdatedHistory { from, is_late: true }.merge(changes.outdated_history);
     }
 }
 
@@ -143,11 +161,18 @@ fn invalidate_history(
 /// fail.
 ///
 /// Regions notice a brief outage one after another, but it should result in a single incident.
-fn is_failure_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: Timestamp) -> bool {
+fn is_failure_spreading(
+    snapshot: &MonitorSnapshot,
+    evaluation: &Evaluation,
+    now: Timestamp,
+) -> bool {
     let MonitorSnapshot { monitor, incident, state, .. } = snapshot;
-    let is_recent = |open: &OpenIncident| (TimeDelta::ZERO..SPREAD_GRACE_PERIOD).contains(&(now - open.opened_at));
-    let is_unannounced =
-        incident.as_ref().is_some_and(|open| !open.is_announced() && !open.stays_warning && is_recent(open));
+    let is_recent = |open: &OpenIncident| {
+        (TimeDelta::ZERO..SPREAD_GRACE_PERIOD).contains(&(now - open.opened_at))
+    };
+    let is_unannounced = incident
+        .as_ref()
+        .is_some_and(|open| !open.is_announced() && !open.stays_warning && is_recent(open));
     is_unannounced
         && state.settle_until.is_none()
         && (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
@@ -170,8 +195,15 @@ fn update_recent_checks(
     now: Timestamp,
 ) -> Option<RecentChecks> {
     let before = monitor.recent_checks.clone();
-    let all_reports = reports.iter().flat_map(|region| region.reports.iter().map(|report| (region.region_id, report)));
-    update_failure_rate(&mut monitor.recent_checks, (&monitor.spec, &mut monitor.regions), all_reports, now);
+    let all_reports = reports
+        .iter()
+        .flat_map(|region| region.reports.iter().map(|report| (region.region_id, report)));
+    update_failure_rate(
+        &mut monitor.recent_checks,
+        (&monitor.spec, &mut monitor.regions),
+        all_reports,
+        now,
+    );
     (monitor.recent_checks != before).then(|| monitor.recent_checks.clone())
 }
 
@@ -182,13 +214,16 @@ fn apply_region_reports(
     changes: &mut MonitorChanges,
 ) {
     let monitor = &mut snapshot.monitor;
-    let region = monitor.regions.iter_mut().find(|region| region.region_id == Some(batch.region_id));
+    let region =
+        monitor.regions.iter_mut().find(|region| region.region_id == Some(batch.region_id));
     let Some(region) = region.filter(|region| region.assignment.is_some()) else { return };
 
     let rule = (monitor.revision, Thresholds::from_spec(&monitor.spec));
     let reports = batch.reports.iter().collect();
     let update = count_reports(rule, region.row.clone(), batch.previous_check, reports, now);
-    changes.outdated_history = update.outdated_history.map_or(changes.outdated_history, |outdated| outdated.merge(changes.outdated_history));
+    changes.outdated_history = update
+        .outdated_history
+        .map_or(changes.outdated_history, |outdated| outdated.merge(changes.outdated_history));
     let is_unchanged = update.row == region.row;
     // Keep the recovery row in memory even if it isn't stored, because the verdict needs the
     // recovery time.

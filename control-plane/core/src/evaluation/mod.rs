@@ -12,17 +12,17 @@
 mod backlog;
 mod confirm;
 mod count;
-mod resolve_flapping;
 mod evaluate;
 mod ongoing;
 mod recheck;
+mod resolve_flapping;
 mod restart;
 mod spread;
 mod state;
 mod unchanged;
 mod vote;
 
-use crate::correlation::{MonitorRegion, LatestCheck, Scope, SlotReport, StateRow, Verdict};
+use crate::correlation::{LatestCheck, MonitorRegion, Scope, SlotReport, StateRow, Verdict};
 use crate::failure_rate::RecentChecks;
 use crate::ids::{MonitorId, RegionId};
 use crate::incident::flap::Transition;
@@ -36,11 +36,11 @@ pub use confirm::{
     ConfirmationBudget, ConfirmationTarget, Confirmations, NewConfirmation, SkippedConfirmation,
     confirm,
 };
-pub use count::{RegionUpdate, update_failure_rate, count_reports};
-pub use resolve_flapping::{ResolveFlappingError, resolve_flapping};
+pub use count::{RegionUpdate, count_reports, update_failure_rate};
 pub use evaluate::evaluate;
 pub use ongoing::OngoingOutage;
 pub use recheck::{Recheck, RecheckAvailability, plan_recheck};
+pub use resolve_flapping::{ResolveFlappingError, resolve_flapping};
 pub use spread::wait_for_regions;
 pub use unchanged::{MAX_EVALUATION_INTERVAL, unchanged_until};
 pub use vote::compute_verdict;

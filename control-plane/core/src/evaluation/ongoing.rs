@@ -1,6 +1,6 @@
 //! A fast path that applies the results of an ongoing outage without evaluating the monitor.
 
-use super::{RegionUpdate, MAX_EVALUATION_INTERVAL, count_reports};
+use super::{MAX_EVALUATION_INTERVAL, RegionUpdate, count_reports};
 use crate::correlation::{RegionState, SlotReport, StateRow, Thresholds};
 use crate::failure_rate::RecentChecks;
 use crate::ids::RegionId;
@@ -45,8 +45,15 @@ impl OngoingOutage {
         let is_ongoing = (now..=now + MAX_EVALUATION_INTERVAL).contains(&self.until)
             && self.recent_checks.is_unaffected_by_repeat(region_id, row.is_some())
             && reports.iter().all(is_repeat);
-        let count =
-            || count_reports((revision, PLACEHOLDER_THRESHOLDS), row.cloned(), None, reports.iter().collect(), now);
+        let count = || {
+            count_reports(
+                (revision, PLACEHOLDER_THRESHOLDS),
+                row.cloned(),
+                None,
+                reports.iter().collect(),
+                now,
+            )
+        };
         is_ongoing.then(count).filter(|update| update.outdated_history.is_none())
     }
 }

@@ -12,7 +12,7 @@
 
 use super::vote::is_region_recovering;
 use super::{MonitorChanges, MonitorSnapshot, MonitorState};
-use crate::correlation::confirmation::{RETRY_WINDOW, MIN_RECHECK_INTERVAL};
+use crate::correlation::confirmation::{MIN_RECHECK_INTERVAL, RETRY_WINDOW};
 use crate::correlation::{Evaluation, MonitorRegion, RegionState};
 use crate::failure_rate::FailureRateRule;
 use crate::time::{TimeDelta, Timestamp};
@@ -26,7 +26,7 @@ const FAILURE_RATE_RECHECK_INTERVAL: TimeDelta = MIN_RECHECK_INTERVAL.saturating
 pub struct Recheck {
     pub at: Timestamp,
     #[serde(rename = "pause_ms")]
-pub delay: TimeDelta,
+    pub delay: TimeDelta,
 }
 
 /// Whether the confirmation rate limits allow a monitor to be rechecked.
@@ -60,26 +60,31 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
     let Some(input) = &changes.input else { return };
     let spec = &snapshot.monitor.spec;
     let interval = TimeDelta::from_std(spec.interval.0);
-    let is_enabled = spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > MIN_RECHECK_INTERVAL;
+    let is_enabled =
+        spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > MIN_RECHECK_INTERVAL;
     let schedule_in = |delay: TimeDelta| Recheck { at: now.saturating_add(delay), delay };
 
     let previous = snapshot.state.recheck;
-    let next = choose_backoff(snapshot, &input.evaluation, interval).filter(|_| is_enabled).map(|backoff| {
-        let (initial_delay, max_delay) = match backoff {
-            RecheckBackoff::Exponential => (MIN_RECHECK_INTERVAL, interval),
-            RecheckBackoff::Fixed(delay_ms) => (delay_ms, delay_ms),
-        };
-        match previous {
-            None => schedule_in(initial_delay),
-            // Reschedule if the maximum delay has shrunk or the clock has moved backwards.
-            Some(timer) if timer.delay > max_delay || timer.at - now > max_delay => schedule_in(max_delay),
-            Some(timer) if timer.at > now || timer.delay >= interval => timer,
-            Some(timer) => {
-                changes.is_recheck_due = true;
-                schedule_in(timer.delay.saturating_mul(2).min(max_delay))
+    let next = choose_backoff(snapshot, &input.evaluation, interval).filter(|_| is_enabled).map(
+        |backoff| {
+            let (initial_delay, max_delay) = match backoff {
+                RecheckBackoff::Exponential => (MIN_RECHECK_INTERVAL, interval),
+                RecheckBackoff::Fixed(delay_ms) => (delay_ms, delay_ms),
+            };
+            match previous {
+                None => schedule_in(initial_delay),
+                // Reschedule if the maximum delay has shrunk or the clock has moved backwards.
+                Some(timer) if timer.delay > max_delay || timer.at - now > max_delay => {
+                    schedule_in(max_delay)
+                }
+                Some(timer) if timer.at > now || timer.delay >= interval => timer,
+                Some(timer) => {
+                    changes.is_recheck_due = true;
+                    schedule_in(timer.delay.saturating_mul(2).min(max_delay))
+                }
             }
-        }
-    });
+        },
+    );
     set_recheck(snapshot, changes, next);
 }
 
@@ -100,20 +105,26 @@ fn choose_backoff(
     let is_outage = snapshot.incident.as_ref().is_some_and(|open| open.max_down_scope.is_some());
     if is_outage && evaluation.down > 0 && !evaluation.is_failure_rate() {
         let is_recovering = monitor.regions.iter().any(is_region_recovering);
-        return Some(if is_recovering { RecheckBackoff::Fixed(MIN_RECHECK_INTERVAL) } else { RecheckBackoff::Exponential });
+        return Some(if is_recovering {
+            RecheckBackoff::Fixed(MIN_RECHECK_INTERVAL)
+        } else {
+            RecheckBackoff::Exponential
+        });
     }
     if is_outage && evaluation.is_recovery_uncertain {
         return Some(RecheckBackoff::Fixed(MIN_RECHECK_INTERVAL));
     }
 
-    let rule = FailureRateRule::from_regions(&monitor.spec, &monitor.regions).filter(|_| monitor.recent_checks.is_tracking());
+    let rule = FailureRateRule::from_regions(&monitor.spec, &monitor.regions)
+        .filter(|_| monitor.recent_checks.is_tracking());
     if rule.is_some_and(|rule| monitor.recent_checks.needs_extra_checks(&rule)) {
         return Some(RecheckBackoff::Fixed(FAILURE_RATE_RECHECK_INTERVAL));
     }
 
     // Monitors with short intervals need no recheck, because their next failure retries the
     // confirmation.
-    let needs_recheck = interval > RETRY_WINDOW && monitor.regions.iter().any(has_unconfirmed_failure);
+    let needs_recheck =
+        interval > RETRY_WINDOW && monitor.regions.iter().any(has_unconfirmed_failure);
     needs_recheck.then_some(RecheckBackoff::Exponential)
 }
 

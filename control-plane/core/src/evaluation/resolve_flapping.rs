@@ -4,7 +4,7 @@
 //! required, and the incident's duration and recovery notification are the same as if it had
 //! settled.
 
-use super::evaluate::{is_starting_to_fail, evaluate_with_override};
+use super::evaluate::{evaluate_with_override, is_starting_to_fail};
 use super::{MonitorChanges, MonitorSnapshot};
 use crate::correlation::Verdict;
 use crate::incident::Change;
@@ -36,7 +36,8 @@ pub fn resolve_flapping(
         return Err(ResolveFlappingError::Failing);
     }
 
-    let changes = evaluate_with_override(snapshot, &[], (group_wait, Some(resolved_by.to_owned())), now);
+    let changes =
+        evaluate_with_override(snapshot, &[], (group_wait, Some(resolved_by.to_owned())), now);
     let end = changes.change.as_ref().map(Change::details).and_then(|details| details.end);
     if end.is_some_and(|end| end.reason.is_none()) {
         return Ok(changes);
@@ -44,7 +45,8 @@ pub fn resolve_flapping(
 
     let is_failing = changes.input.is_some_and(|input| {
         let evaluation = input.evaluation;
-        evaluation.down + evaluation.degraded > 0 || matches!(evaluation.verdict, Verdict::Down | Verdict::Degraded)
+        evaluation.down + evaluation.degraded > 0
+            || matches!(evaluation.verdict, Verdict::Down | Verdict::Degraded)
     });
     Err(if is_failing { ResolveFlappingError::Failing } else { ResolveFlappingError::NoData })
 }

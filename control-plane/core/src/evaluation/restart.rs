@@ -3,7 +3,8 @@
 
 use super::{MonitorSnapshot, MonitorWithRegions};
 use crate::correlation::{
-    DISTRUSTED, Evaluation, RegionState, RegionView, AGENT_OFFLINE, Thresholds, Verdict, is_inconclusive,
+    AGENT_OFFLINE, DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict,
+    is_inconclusive,
 };
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Kind;
@@ -17,7 +18,8 @@ pub(super) fn is_restarting(
     evaluation: &Evaluation,
     now: Timestamp,
 ) -> bool {
-    evaluation.verdict == Verdict::Unknown && restarting_regions(monitor, evaluation, now).next().is_some()
+    evaluation.verdict == Verdict::Unknown
+        && restarting_regions(monitor, evaluation, now).next().is_some()
 }
 
 /// Returns `true` if the incident should stay open, because a region that was failing has restarted
@@ -52,7 +54,8 @@ fn restarting_regions<'a>(
 ) -> impl Iterator<Item = &'a RegionView> {
     let grace_period = RESTART_GRACE_PERIOD.min(Thresholds::from_spec(&monitor.spec).stale_after);
     // Heartbeat monitors have no checks to restart.
-    let is_edited = monitor.spec.kind != Kind::Heartbeat && was_edited_within(monitor, grace_period, now);
+    let is_edited =
+        monitor.spec.kind != Kind::Heartbeat && was_edited_within(monitor, grace_period, now);
     evaluation.regions_in(RegionState::Unknown).filter(move |region| {
         let reason = region.reason.as_deref().unwrap_or_default();
         is_edited && ![AGENT_OFFLINE, DISTRUSTED].contains(&reason) && !is_inconclusive(reason)

@@ -54,15 +54,21 @@ fn verdict_since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) 
 ///
 /// Returns `None` if the outage may be ongoing, because regions that were down and now lack data
 /// could still complete a quorum.
-fn first_recovery_time(open: &OpenIncident, evaluation: &Evaluation, now: Timestamp) -> Option<Timestamp> {
+fn first_recovery_time(
+    open: &OpenIncident,
+    evaluation: &Evaluation,
+    now: Timestamp,
+) -> Option<Timestamp> {
     let was_down = |region: &&RegionView| {
         let mut incident_regions = open.regions.iter();
-        incident_regions.any(|previous| previous.region == region.region && previous.state == RegionState::Down)
+        incident_regions
+            .any(|previous| previous.region == region.region && previous.state == RegionState::Down)
     };
     let down_without_data = evaluation.regions_in(RegionState::Unknown).filter(was_down).count();
     let may_be_ongoing = evaluation.down as usize + down_without_data >= evaluation.quorum as usize;
 
-    let recovered = evaluation.regions_in(RegionState::Up).chain(evaluation.regions_in(RegionState::Degraded));
+    let recovered =
+        evaluation.regions_in(RegionState::Up).chain(evaluation.regions_in(RegionState::Degraded));
     let first = recovered.filter(was_down).map(|region| region.since.unwrap_or(now)).min();
     match evaluation.verdict {
         Verdict::Unknown if may_be_ongoing => None,

@@ -53,15 +53,21 @@ pub fn unchanged_until(
     }
     for (region_id, row) in &changes.rows {
         let regions = updated.monitor.regions.iter_mut();
-        regions.filter(|region| region.region_id == Some(*region_id)).for_each(|region| region.row.clone_from(row));
+        regions
+            .filter(|region| region.region_id == Some(*region_id))
+            .for_each(|region| region.row.clone_from(row));
     }
 
-    let is_steady =
-        |region: &MonitorRegion| region.assignment.is_some() && (region.row.is_none() || is_still_failing(region));
-    let is_ongoing_outage = state.verdict == Verdict::Down && updated.monitor.regions.iter().all(is_steady);
+    let is_steady = |region: &MonitorRegion| {
+        region.assignment.is_some() && (region.row.is_none() || is_still_failing(region))
+    };
+    let is_ongoing_outage =
+        state.verdict == Verdict::Down && updated.monitor.regions.iter().all(is_steady);
     let steps = &LOOKAHEAD_STEPS[..LOOKAHEAD_STEPS.len() - usize::from(!is_ongoing_outage)];
     let times = steps.iter().map(|step| now.saturating_add(*step));
-    times.take_while(|at| is_unchanged_at(updated.clone(), (is_ongoing_outage, rechecks), *at)).last()
+    times
+        .take_while(|at| is_unchanged_at(updated.clone(), (is_ongoing_outage, rechecks), *at))
+        .last()
 }
 
 fn is_unchanged_at(
@@ -87,7 +93,9 @@ fn is_unchanged_at(
 
 /// Returns `true` if the region is down and its latest completed slot failed.
 fn is_still_failing(region: &MonitorRegion) -> bool {
-    let Some((assignment, row)) = region.assignment.as_ref().zip(region.row.as_ref()) else { return false };
+    let Some((assignment, row)) = region.assignment.as_ref().zip(region.row.as_ref()) else {
+        return false;
+    };
     let StateRow { state, revision, failures, latest_slot, .. } = *row;
     let observed_slot = row.observed_at.map(|at| assignment.slots.first_after(at) - 1);
     let complete_slot =

@@ -19,7 +19,11 @@ impl MonitorWithRegions {
     /// regions that are still recovering.
     pub fn current_verdict(&self, now: Timestamp) -> Verdict {
         let verdict = self.compute_verdict(now, Verdict::Down).verdict;
-        if verdict == self.compute_verdict(now, Verdict::Up).verdict { verdict } else { Verdict::Unknown }
+        if verdict == self.compute_verdict(now, Verdict::Up).verdict {
+            verdict
+        } else {
+            Verdict::Unknown
+        }
     }
 
     /// Returns the latest time at or after which a quorum of regions started a failed check.
@@ -40,8 +44,10 @@ impl MonitorWithRegions {
     pub fn last_healthy_at(&self, now: Timestamp) -> Option<Timestamp> {
         let stale_after_ms = Thresholds::from_spec(&self.spec).stale_after;
         let regions = self.regions.iter();
-        let observations = regions.filter_map(|region| last_observation(region, stale_after_ms, now));
-        observations.filter(|observation| observation.failing_since.is_none())
+        let observations =
+            regions.filter_map(|region| last_observation(region, stale_after_ms, now));
+        observations
+            .filter(|observation| observation.failing_since.is_none())
             .map(|observation| observation.at)
             .max()
     }
@@ -50,7 +56,9 @@ impl MonitorWithRegions {
     /// `since`. This is never before the first check was due.
     pub(super) fn results_missing_since(&self, since: Timestamp) -> Timestamp {
         let assignments = self.regions.iter().filter_map(|region| region.assignment.as_ref());
-        assignments.map(|assignment| assignment.slots.due_at(assignment.first_slot)).fold(since, Timestamp::max)
+        assignments
+            .map(|assignment| assignment.slots.due_at(assignment.first_slot))
+            .fold(since, Timestamp::max)
     }
 }
 
@@ -65,13 +73,15 @@ pub fn compute_verdict(
     now: Timestamp,
 ) -> Evaluation {
     let evaluation = tally_votes(regions, spec, previous, now);
-    let is_down =
-        |region: &&MonitorRegion| evaluation.regions_in(RegionState::Down).any(|view| view.region == region.region);
+    let is_down = |region: &&MonitorRegion| {
+        evaluation.regions_in(RegionState::Down).any(|view| view.region == region.region)
+    };
     let rows = regions.iter().filter(is_down).filter_map(|region| region.row.as_ref());
     let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
     let last_failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
 
-    let is_recovery_uncertain = regions.iter().any(|region| region.failure_rate == Some(RegionFailureRate::Suspected));
+    let is_recovery_uncertain =
+        regions.iter().any(|region| region.failure_rate == Some(RegionFailureRate::Suspected));
     let failure_percent = regions.iter().find_map(|region| match region.failure_rate {
         Some(RegionFailureRate::Failing { percent, .. }) => Some(percent),
         _ => None,
@@ -93,12 +103,14 @@ fn last_slow_at(
 ) -> Option<Timestamp> {
     let is_slow = |view: &&RegionView| view.reason == Some(Reason::Latency.as_str());
     let slow = evaluation.regions_in(RegionState::Degraded).filter(is_slow);
-    let rows =
-        slow.filter_map(|view| regions.iter().find(|region| region.region == view.region)?.row.as_ref());
+    let rows = slow.filter_map(|view| {
+        regions.iter().find(|region| region.region == view.region)?.row.as_ref()
+    });
     let still_slow = rows.filter(|row| (row.successes, row.failures) == (0, 0));
     // Ignore a single slow check after a gap in the data. It decides the region's state on its own,
     // but first checks are often slow.
-    let confirmed = still_slow.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
+    let confirmed =
+        still_slow.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
     confirmed.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
 }
 
@@ -120,7 +132,9 @@ fn tally_votes(
 
     let optimistic_views = regions.iter().map(|region| {
         let view = view(region, stale_after_ms, now);
-        if !is_region_recovering(region) || !matches!(view.state, RegionState::Down | RegionState::Degraded) {
+        if !is_region_recovering(region)
+            || !matches!(view.state, RegionState::Down | RegionState::Degraded)
+        {
             return view;
         }
         let since = region.row.as_ref().and_then(|row| row.streak_started_at);
@@ -135,13 +149,18 @@ fn tally_votes(
     });
     let optimistic = evaluate_votes(optimistic_views.zip(votes()), quorum);
 
-    let would_escalate = pessimistic.verdict.severity_rank() > previous.severity_rank().max(optimistic.verdict.severity_rank());
-    let is_equally_severe = optimistic.verdict.severity_rank() > 0 && optimistic.verdict == pessimistic.verdict;
+    let would_escalate = pessimistic.verdict.severity_rank()
+        > previous.severity_rank().max(optimistic.verdict.severity_rank());
+    let is_equally_severe =
+        optimistic.verdict.severity_rank() > 0 && optimistic.verdict == pessimistic.verdict;
     if would_escalate || is_equally_severe {
-optimistic
-} else {
-Evaluation { is_recovering: pessimistic.verdict.severity_rank() > optimistic.verdict.severity_rank(), ..pessimistic }
-}
+        optimistic
+    } else {
+        Evaluation {
+            is_recovering: pessimistic.verdict.severity_rank() > optimistic.verdict.severity_rank(),
+            ..pessimistic
+        }
+    }
 }
 
 /// Returns `true` if the region's latest checks passed, but not yet enough of them to be up.

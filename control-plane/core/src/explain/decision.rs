@@ -68,7 +68,9 @@ pub fn replay_decision(stored: &StoredDecision<'_>) -> DecisionReplay {
         {
             classify_output(stored, planners::replay_paging(stored.evidence, stored.at))
         }
-        Ok(EventKind::Paged | EventKind::Grouped) => not_applicable("it follows from another decision"),
+        Ok(EventKind::Paged | EventKind::Grouped) => {
+            not_applicable("it follows from another decision")
+        }
         Ok(_)
             if ["channels", "acknowledgement"]
                 .iter()
@@ -80,7 +82,9 @@ pub fn replay_decision(stored: &StoredDecision<'_>) -> DecisionReplay {
             not_applicable("it follows from the history of the checks")
         }
         Ok(_) => {
-            let Some(input) = stored.evidence.get("input") else { return unknown(UNKNOWN_EVIDENCE) };
+            let Some(input) = stored.evidence.get("input") else {
+                return unknown(UNKNOWN_EVIDENCE);
+            };
             classify_output(stored, planners::replay_change(input, stored))
         }
         Err(_) => unknown("this version does not know such an event"),
@@ -90,8 +94,10 @@ pub fn replay_decision(stored: &StoredDecision<'_>) -> DecisionReplay {
 const UNKNOWN_EVIDENCE: &str = "unknown evidence";
 
 fn classify_output(stored: &StoredDecision<'_>, output: PlannerOutput) -> DecisionReplay {
-    let different =
-        |note: &str| DecisionReplay { result: ReplayOutcome::Different, notes: vec![note.to_owned()] };
+    let different = |note: &str| DecisionReplay {
+        result: ReplayOutcome::Different,
+        notes: vec![note.to_owned()],
+    };
     match output {
         PlannerOutput::Same => DecisionReplay { result: ReplayOutcome::Same, notes: Vec::new() },
         PlannerOutput::Change(change) => compare(stored, &change),
@@ -127,7 +133,8 @@ fn compare(stored: &StoredDecision<'_>, change: &Change) -> DecisionReplay {
         (old != new).then(|| format!("{field}: {} then, {} now", display(old), display(new)))
     };
 
-    let mut notes: Vec<String> = decision_fields.into_iter().filter_map(describe_difference).collect();
+    let mut notes: Vec<String> =
+        decision_fields.into_iter().filter_map(describe_difference).collect();
     let result = if notes.is_empty() { ReplayOutcome::Same } else { ReplayOutcome::Different };
     notes.extend(text_fields.into_iter().filter_map(describe_difference));
     DecisionReplay { result, notes }

@@ -41,7 +41,9 @@ pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
         before if before > TimeDelta::ZERO => {
             format!("had failed below its quorum for {}", format_elapsed(before))
         }
-        after => format!("was detected {} later", format_elapsed(TimeDelta::ZERO.saturating_sub(after))),
+        after => {
+            format!("was detected {} later", format_elapsed(TimeDelta::ZERO.saturating_sub(after)))
+        }
     };
 
     let mut headline = format!(
@@ -63,7 +65,8 @@ pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
 
 fn describe_notifications(input: &HeadlineInput<'_>) -> String {
     if input.notices.is_empty() {
-        let reason = input.not_notified_reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
+        let reason =
+            input.not_notified_reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
         return format!("nobody was notified{reason}");
     }
 
@@ -77,7 +80,10 @@ fn describe_notifications(input: &HeadlineInput<'_>) -> String {
                     Some(lead) if delay < TimeDelta::ZERO => {
                         format!("{channel} was notified of {lead} before it began")
                     }
-                    _ => format!("{channel} was notified{with_lead} {} after it began", format_elapsed(delay)),
+                    _ => format!(
+                        "{channel} was notified{with_lead} {} after it began",
+                        format_elapsed(delay)
+                    ),
                 }
             }
             DeliveryState::Pending => match notice.last_error {
@@ -95,7 +101,10 @@ fn describe_notifications(input: &HeadlineInput<'_>) -> String {
     };
 
     let mut description = input.notices.iter().map(describe).collect::<Vec<_>>().join(", ");
-    if let Some(reason) = input.not_notified_reason.filter(|_| input.notices.iter().all(|notice| notice.is_low_priority)) {
+    if let Some(reason) = input
+        .not_notified_reason
+        .filter(|_| input.notices.iter().all(|notice| notice.is_low_priority))
+    {
         description.push_str(&format!("; nobody was notified that it was down ({reason})"));
     }
     description

@@ -43,7 +43,9 @@ pub fn explain_notification_state(monitor: &MonitorAtTime<'_>) -> String {
     let Some(spec) = monitor.spec else {
         return format!("No notification: {name} was disabled or did not exist.");
     };
-    let Some(evaluation) = monitor.evaluation else { return explain_without_results(name, spec, monitor.notification_state) };
+    let Some(evaluation) = monitor.evaluation else {
+        return explain_without_results(name, spec, monitor.notification_state);
+    };
 
     let observations = describe_observations(name, spec, evaluation, monitor.regions);
     // While the verdict is up, only routes can be notified. For other verdicts, the monitor's
@@ -78,7 +80,9 @@ fn explain_without_results(name: &str, spec: &MonitorSpec, state: NotificationSt
             format!("People had been notified of {name} at {at}")
         }
         NotificationState::Delayed { reason } => format!("No notification of {name} yet: {reason}"),
-        NotificationState::NotNotified { reason } => format!("Nobody was notified of {name}: {reason}"),
+        NotificationState::NotNotified { reason } => {
+            format!("Nobody was notified of {name}: {reason}")
+        }
     };
     if spec.kind == Kind::Heartbeat {
         return format!("{explanation}. Its page lists what the job reported.");
@@ -114,7 +118,8 @@ fn describe_observations(
         Verdict::Unknown => format!("{name} had no data{}", in_regions(no_data)),
     };
 
-    let clauses = describe_failure_rate(evaluation).into_iter().chain(describe_missing_data(evaluation));
+    let clauses =
+        describe_failure_rate(evaluation).into_iter().chain(describe_missing_data(evaluation));
     for clause in clauses.chain(describe_streaks(spec, regions)) {
         description.push_str("; ");
         description.push_str(&clause);
@@ -124,9 +129,13 @@ fn describe_observations(
 
 /// Describes a detected or suspected failure rate, if any.
 fn describe_failure_rate(evaluation: &Evaluation) -> Option<String> {
-    let affected_region = evaluation.regions.iter().find(|region| region.reason.as_deref() == Some(FAILURE_RATE));
-    let uncertain_message = "its failures were scattered, and too few checks had followed to rule out a rate";
-    affected_region.and_then(|region| region.message.clone()).or(evaluation.is_recovery_uncertain.then(|| uncertain_message.to_owned()))
+    let affected_region =
+        evaluation.regions.iter().find(|region| region.reason.as_deref() == Some(FAILURE_RATE));
+    let uncertain_message =
+        "its failures were scattered, and too few checks had followed to rule out a rate";
+    affected_region
+        .and_then(|region| region.message.clone())
+        .or(evaluation.is_recovery_uncertain.then(|| uncertain_message.to_owned()))
 }
 
 /// Returns a clause for each region that had no data.
@@ -140,7 +149,9 @@ fn describe_streaks(spec: &MonitorSpec, regions: &[MonitorRegion]) -> impl Itera
     let fail_after = Thresholds::from_spec(spec).fail_after;
     regions.iter().filter_map(move |monitor_region| {
         let row = monitor_region.row.as_ref()?;
-        let is_starting_to_fail = row.failures > 0 && row.state == RegionState::Up && monitor_region.failure_rate.is_none();
+        let is_starting_to_fail = row.failures > 0
+            && row.state == RegionState::Up
+            && monitor_region.failure_rate.is_none();
         let region = &monitor_region.region;
         let failures = row.failures;
         is_starting_to_fail.then(|| {

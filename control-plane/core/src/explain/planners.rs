@@ -6,7 +6,9 @@
 
 use super::StoredDecision;
 use crate::ids::RegionId;
-use crate::incident::{Change, ClosureReason, Input, OpenIncident, close_unrecovered, fleet, reconcile, plan};
+use crate::incident::{
+    Change, ClosureReason, Input, OpenIncident, close_unrecovered, fleet, plan, reconcile,
+};
 use crate::liveness::{self, OfflineRegion};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
@@ -43,12 +45,13 @@ struct PagingEvidence {
     plan: crate::paging::Plan,
     #[serde(default)]
     #[serde(rename = "left_out")]
-omitted: usize,
+    omitted: usize,
 }
 
 /// Replays a notification decision.
 pub(super) fn replay_paging(evidence: &Value, at: Timestamp) -> PlannerOutput {
-    let Some(PagingEvidence { input, plan: stored_plan, omitted }) = parse_evidence(evidence) else {
+    let Some(PagingEvidence { input, plan: stored_plan, omitted }) = parse_evidence(evidence)
+    else {
         return PlannerOutput::Unreadable;
     };
     if stored_plan.is_empty() {
@@ -57,7 +60,9 @@ pub(super) fn replay_paging(evidence: &Value, at: Timestamp) -> PlannerOutput {
     match crate::paging::plan(&input, at).includes(&stored_plan, omitted > 0) {
         true => PlannerOutput::Same,
         false if omitted > 0 => PlannerOutput::Truncated(omitted),
-        false => PlannerOutput::Different("this version would notify, group or suppress differently"),
+        false => {
+            PlannerOutput::Different("this version would notify, group or suppress differently")
+        }
     }
 }
 
@@ -74,7 +79,8 @@ pub(super) fn replay_change(input: &Value, stored: &StoredDecision<'_>) -> Plann
     if let Some(evidence) = parse_evidence::<TrustEvidence>(input) {
         return evidence.replay(stored);
     }
-    parse_evidence::<LivenessEvidence>(input).map_or(PlannerOutput::Unreadable, |evidence| evidence.replay(stored))
+    parse_evidence::<LivenessEvidence>(input)
+        .map_or(PlannerOutput::Unreadable, |evidence| evidence.replay(stored))
 }
 
 fn change_output(change: Change) -> PlannerOutput {
@@ -96,7 +102,7 @@ struct ClosureEvidence {
 struct TrustEvidence {
     vantage: vantage::TrustInput,
     #[serde(rename = "left_out")]
-omitted: usize,
+    omitted: usize,
     #[serde(flatten)]
     decision: TrustDecision,
 }
@@ -115,7 +121,9 @@ impl TrustEvidence {
         // Notifications aren't compared, so their settings can be placeholders.
         let change = match decision {
             TrustDecision::Lost(original) => {
-                let is_same_subject = |fault: &&AgentFault| (fault.subject, &fault.id) == (original.subject, &original.id);
+                let is_same_subject = |fault: &&AgentFault| {
+                    (fault.subject, &fault.id) == (original.subject, &original.id)
+                };
                 replayed.incidents_to_open.iter().find(is_same_subject).and_then(|current| {
                     // Prefer the stored counts if the evidence was truncated, because they include
                     // the omitted entries.
@@ -130,8 +138,10 @@ impl TrustEvidence {
             TrustDecision::Regained { subject, id } => {
                 let name = stored.subject;
                 let started_at = stored.started_at;
-                let condition = trusted_condition(&vantage, (subject, &id), (name, started_at), stored.at);
-                let resolution = reconcile(Some(&reconstruct_incident(stored)), condition, stored.at);
+                let condition =
+                    trusted_condition(&vantage, (subject, &id), (name, started_at), stored.at);
+                let resolution =
+                    reconcile(Some(&reconstruct_incident(stored)), condition, stored.at);
                 resolution.filter(|_| replayed.incidents_to_resolve.contains(&(subject, id)))
             }
         };
@@ -145,7 +155,7 @@ struct LivenessEvidence {
     liveness: liveness::Input,
     settings: liveness::Settings,
     #[serde(rename = "left_out")]
-omitted: usize,
+    omitted: usize,
     #[serde(flatten)]
     decision: LivenessDecision,
 }
@@ -154,9 +164,9 @@ omitted: usize,
 #[serde(rename_all = "snake_case")]
 enum LivenessDecision {
     #[serde(rename = "silent")]
-Offline(OfflineRegion),
+    Offline(OfflineRegion),
     #[serde(rename = "heard")]
-Online(RegionId),
+    Online(RegionId),
 }
 
 impl LivenessEvidence {
@@ -165,7 +175,10 @@ impl LivenessEvidence {
         let replayed = liveness::plan(&liveness, settings, stored.at);
         let change = match decision {
             LivenessDecision::Offline(original) => {
-                let offline = replayed.offline_regions.iter().find(|region| region.region_id == original.region_id);
+                let offline = replayed
+                    .offline_regions
+                    .iter()
+                    .find(|region| region.region_id == original.region_id);
                 offline.and_then(|current| {
                     let region = if omitted > 0 { &original } else { current };
                     reconcile(
@@ -177,8 +190,14 @@ impl LivenessEvidence {
             }
             LivenessDecision::Online(id) => {
                 let open = reconstruct_incident(stored);
-                let condition = fleet::resolve_offline_region(&liveness, (id, stored.subject), &open, stored.at);
-                reconcile(Some(&open), condition, stored.at).filter(|_| replayed.recovered_regions.contains(&id))
+                let condition = fleet::resolve_offline_region(
+                    &liveness,
+                    (id, stored.subject),
+                    &open,
+                    stored.at,
+                );
+                reconcile(Some(&open), condition, stored.at)
+                    .filter(|_| replayed.recovered_regions.contains(&id))
             }
         };
         to_output(change, omitted)

@@ -15,10 +15,10 @@ pub struct Vote {
     pub message: Option<String>,
     /// Whether the region has data. Regions without data still count towards the quorum.
     #[serde(rename = "cast")]
-pub has_data: bool,
+    pub has_data: bool,
     /// A clause describing what the region observed, or why it has no data.
     #[serde(rename = "why")]
-pub explanation: String,
+    pub explanation: String,
 }
 
 /// Explains the state of each region, preserving their order.
@@ -61,10 +61,17 @@ fn describe_no_data(reason: &str) -> String {
         "missed_stopped" => "its agent was stopped and missed checks",
         "agent_fault" => "its agent has trouble of its own",
         DISTRUSTED => "its agent is distrusted, because it fails what others see healthy",
-        _ if reason.starts_with("policy") || reason.starts_with("unsupported") => explain_reason(reason),
+        _ if reason.starts_with("policy") || reason.starts_with("unsupported") => {
+            explain_reason(reason)
+        }
         // Any other reason comes from a failed check, in a region whose streak is still too short
         // to decide its new state.
-        _ => return format!("too few checks so far, and the newest failed: {}", reason_label(reason)),
+        _ => {
+            return format!(
+                "too few checks so far, and the newest failed: {}",
+                reason_label(reason)
+            );
+        }
     };
     description.to_owned()
 }

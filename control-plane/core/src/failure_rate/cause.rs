@@ -15,12 +15,12 @@ const MAX_TRACKED_FAILURES: u32 = 20;
 pub(super) struct Cause {
     /// Description of the latest failure.
     #[serde(rename = "seen")]
-description: String,
+    description: String,
     /// The backend server that served the latest failure, if known.
     node: Option<String>,
     /// Number of consecutive failures served by `node`.
     #[serde(rename = "of_node")]
-node_failures: u32,
+    node_failures: u32,
     failures: u32,
     /// Start time of the first success after the latest failure.
     pub(super) ended_at: Timestamp,
@@ -35,9 +35,11 @@ impl Cause {
             Some(failure) => failure.node.clone(),
             None => message.and_then(legacy::node_of).map(str::to_owned),
         };
-        self.node_failures = if node == self.node { (self.node_failures + 1).min(MAX_TRACKED_FAILURES) } else { 1 };
+        self.node_failures =
+            if node == self.node { (self.node_failures + 1).min(MAX_TRACKED_FAILURES) } else { 1 };
         self.failures = (self.failures + 1).min(MAX_TRACKED_FAILURES);
-        (self.description, self.node) = (summarise_failure(reason.unwrap_or("failure"), message, failure), node);
+        (self.description, self.node) =
+            (summarise_failure(reason.unwrap_or("failure"), message, failure), node);
     }
 
     /// Returns a description such as `answers 502, always from web-3`.

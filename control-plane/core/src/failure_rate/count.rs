@@ -1,8 +1,8 @@
 //! Records individual checks for failure rate detection.
 
 use super::rule::MAX_RUN_LENGTH;
-use super::window::{WINDOW_SIZE, FailureRun, Window};
-use super::{FailureEpisode, FailureRateRule, RecentChecks, RECHECK_EPISODE_RANGE};
+use super::window::{FailureRun, WINDOW_SIZE, Window};
+use super::{FailureEpisode, FailureRateRule, RECHECK_EPISODE_RANGE, RecentChecks};
 use crate::correlation::{CheckReport, MAX_REPORT_AGE, is_inconclusive};
 use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
@@ -54,10 +54,10 @@ impl RecentChecks {
 
         self.infer_successes(at, rule);
         if is_failure {
-self.record_failure(region_id, check, rule)
-} else {
-self.record_success(region_id, at, rule)
-}
+            self.record_failure(region_id, check, rule)
+        } else {
+            self.record_success(region_id, at, rule)
+        }
     }
 
     /// Discards non-voting regions and any state that is too old or in the future. Discards
@@ -124,12 +124,13 @@ self.record_success(region_id, at, rule)
             window.run.filter(|_| is_fresh).map_or((at, 0), |run| (run.started_at, run.failures));
 
         let default_threshold = if window.consecutive_successes() >= MIN_HEALTHY_CHECKS {
-MIN_OUTAGE_FAILURES
-} else {
-MAX_RUN_LENGTH
-};
+            MIN_OUTAGE_FAILURES
+        } else {
+            MAX_RUN_LENGTH
+        };
         let failures = previous_failures + 1;
-        let is_outage = failures >= rate_threshold.unwrap_or(default_threshold.max(rule.thresholds.fail_after));
+        let is_outage =
+            failures >= rate_threshold.unwrap_or(default_threshold.max(rule.thresholds.fail_after));
         let is_outage = is_outage || window.run.is_some_and(|run| run.is_outage);
         let run = FailureRun { started_at, failures, is_outage, is_quorum_outage: false };
         (window.run, window.checked_at) = (Some(run), at);
@@ -140,7 +141,9 @@ MAX_RUN_LENGTH
         let runs = self.regions.values_mut().filter_map(|window| window.run.as_mut());
         let outages: Vec<&mut FailureRun> = runs.filter(|run| run.is_outage || is_global).collect();
         if outages.len() >= rule.quorum {
-            outages.into_iter().for_each(|run| (run.is_outage, run.is_quorum_outage) = (true, true));
+            outages
+                .into_iter()
+                .for_each(|run| (run.is_outage, run.is_quorum_outage) = (true, true));
         }
     }
 
@@ -168,7 +171,9 @@ MAX_RUN_LENGTH
 
         match self.rate {
             Some(_) => self.update_rate(at, rule),
-            None if self.episodes.is_empty() || self.has_consecutive_successes(SUCCESSES_TO_RESET) => {
+            None if self.episodes.is_empty()
+                || self.has_consecutive_successes(SUCCESSES_TO_RESET) =>
+            {
                 self.reset();
             }
             None if run.is_some() => self.rate = self.detect_rate(at, rule),

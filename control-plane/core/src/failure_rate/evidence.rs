@@ -12,7 +12,7 @@
 //! measured percentage, because its agent may have a bad network.
 
 use super::window::{WINDOW_SIZE, Window};
-use super::{FailureEpisode, ActiveRate, FailureRateRule, RecentChecks};
+use super::{ActiveRate, FailureEpisode, FailureRateRule, RecentChecks};
 use crate::ids::RegionId;
 use crate::time::Timestamp;
 
@@ -32,9 +32,14 @@ const MIN_SUCCESSES_PER_REGION: u32 = 8;
 impl RecentChecks {
     /// Returns the failure rate shown by the checks up to `at`, if any, and limits each window's
     /// sample to the checks since the rate started.
-    pub(super) fn detect_rate(&mut self, at: Timestamp, rule: &FailureRateRule) -> Option<ActiveRate> {
-        let fails_repeatedly =
-            |(id, window): &(&RegionId, &Window)| window.run_count().max(self.episode_count(**id)) >= 2;
+    pub(super) fn detect_rate(
+        &mut self,
+        at: Timestamp,
+        rule: &FailureRateRule,
+    ) -> Option<ActiveRate> {
+        let fails_repeatedly = |(id, window): &(&RegionId, &Window)| {
+            window.run_count().max(self.episode_count(**id)) >= 2
+        };
         let repeating = self.regions.iter().filter(fails_repeatedly);
         if self.episodes.len() < MIN_EPISODES || repeating.count() < rule.quorum {
             return None;
@@ -42,8 +47,9 @@ impl RecentChecks {
 
         let (regions, windows) = self.failing_regions(rule.quorum);
         let window_count = i64::try_from(windows.len()).unwrap_or(i64::MAX);
-        let failures =
-            |checks| i64::from(windows.iter().map(|window| window.failures_in_last(checks)).sum::<u32>());
+        let failures = |checks| {
+            i64::from(windows.iter().map(|window| window.failures_in_last(checks)).sum::<u32>())
+        };
         let weight = |checks: u32| {
             let successes = i64::from(checks) * window_count - failures(checks);
             failures(checks) * FAILURE_WEIGHT - successes * i64::from(rule.degraded_percent)
@@ -53,9 +59,12 @@ impl RecentChecks {
         let earliest = at - rule.interval.saturating_mul(i64::from(checks) + 1);
         // Keep older episodes if the failures span most of the window, since they are part of the
         // same problem.
-        let predates_rate = |episode: &FailureEpisode| episode.started_at < earliest && checks < WINDOW_SIZE * 3 / 4;
+        let predates_rate = |episode: &FailureEpisode| {
+            episode.started_at < earliest && checks < WINDOW_SIZE * 3 / 4
+        };
         let episodes = &self.episodes[self.episodes.partition_point(predates_rate)..];
-        let percent = u32::try_from(100 * failures(checks) / (i64::from(checks) * window_count).max(1));
+        let percent =
+            u32::try_from(100 * failures(checks) / (i64::from(checks) * window_count).max(1));
         let percent = percent.ok().filter(|percent| *percent >= rule.degraded_percent)?;
         if weight(checks) < DETECTION_THRESHOLD || episodes.len() < MIN_EPISODES {
             return None;
@@ -84,14 +93,21 @@ impl RecentChecks {
         let Some(previous) = self.rate.take() else { return };
         let min_regions = previous.min_regions.unwrap_or(rule.quorum).min(rule.quorum);
         let (regions, windows) = self.failing_regions(min_regions);
-        let failures: u32 = windows.iter().map(|window| window.failures_in_last(window.sample_size)).sum();
+        let failures: u32 =
+            windows.iter().map(|window| window.failures_in_last(window.sample_size)).sum();
         let checks = windows.iter().map(|window| window.sample_size).sum::<u32>().max(1);
         let percent = (100 * failures + checks / 2) / checks;
 
-        let required_successes = (1_000 / percent.max(1)).clamp(RECOVERY_SUCCESS_BOUNDS.0, RECOVERY_SUCCESS_BOUNDS.1);
-        let is_healthy = |window: &Window| window.consecutive_successes() >= MIN_SUCCESSES_PER_REGION;
-        let has_recovered = self.has_consecutive_successes(required_successes) && windows.iter().all(is_healthy);
-        if has_recovered || regions.len() < min_regions || 200 * failures < checks * rule.degraded_percent {
+        let required_successes =
+            (1_000 / percent.max(1)).clamp(RECOVERY_SUCCESS_BOUNDS.0, RECOVERY_SUCCESS_BOUNDS.1);
+        let is_healthy =
+            |window: &Window| window.consecutive_successes() >= MIN_SUCCESSES_PER_REGION;
+        let has_recovered =
+            self.has_consecutive_successes(required_successes) && windows.iter().all(is_healthy);
+        if has_recovered
+            || regions.len() < min_regions
+            || 200 * failures < checks * rule.degraded_percent
+        {
             let ended_at = self.cause.ended_at.max(previous.since);
             self.reset();
             self.ended_at = Some(ended_at);
@@ -100,11 +116,17 @@ impl RecentChecks {
 
         // Apply hysteresis, so that a rate near the threshold doesn't flap between degraded and
         // down.
-        let limit = if previous.is_down { rule.down_percent * 7 / 10 } else { down_threshold(rule, checks) };
-        let is_down = percent >= limit || (previous.is_down && self.consecutive_successes >= MIN_SUCCESSES_PER_REGION);
+        let limit = if previous.is_down {
+            rule.down_percent * 7 / 10
+        } else {
+            down_threshold(rule, checks)
+        };
+        let is_down = percent >= limit
+            || (previous.is_down && self.consecutive_successes >= MIN_SUCCESSES_PER_REGION);
         let state_since = if is_down == previous.is_down { previous.state_since } else { at };
         let min_regions = Some(regions.len().min(rule.quorum));
-        self.rate = Some(ActiveRate { percent, regions, is_down, state_since, min_regions, ..previous });
+        self.rate =
+            Some(ActiveRate { percent, regions, is_down, state_since, min_regions, ..previous });
         self.sync_voters(rule);
     }
 }
@@ -119,5 +141,6 @@ fn down_threshold(rule: &FailureRateRule, checks: u32) -> u32 {
         WINDOW_SIZE..128 => 108,
         _ => 93,
     };
-    (rule.down_percent * scale_percent / 100).min(rule.down_percent + (100 - rule.down_percent.min(100)) / 2)
+    (rule.down_percent * scale_percent / 100)
+        .min(rule.down_percent + (100 - rule.down_percent.min(100)) / 2)
 }

@@ -48,24 +48,24 @@ pub struct RecentChecks {
     episodes: Vec<FailureEpisode>,
     /// Number of successes across all regions since the last counted failure.
     #[serde(rename = "good_in_a_row")]
-consecutive_successes: u32,
+    consecutive_successes: u32,
     /// The time up to which successes have been inferred from elapsed time.
     #[serde(rename = "derived_until")]
-inferred_until: Timestamp,
+    inferred_until: Timestamp,
     cause: Cause,
     rate: Option<ActiveRate>,
     /// When the last failure rate ended. Cleared by the next failure.
     ended_at: Option<Timestamp>,
     /// The quorum at the time of the last counted failure.
     #[serde(rename = "needed")]
-quorum: usize,
+    quorum: usize,
 }
 
 /// A group of failures that started within one round of checks, identified by its first failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct FailureEpisode {
     #[serde(rename = "began_at")]
-started_at: Timestamp,
+    started_at: Timestamp,
     region_id: RegionId,
 }
 
@@ -83,15 +83,15 @@ struct ActiveRate {
     /// removing a region doesn't end the rate.
     #[serde(default)]
     #[serde(rename = "needed")]
-min_regions: Option<usize>,
+    min_regions: Option<usize>,
     /// Voting regions that have run enough checks to show whether they are affected.
     #[serde(default)]
     #[serde(rename = "decided")]
-decided_regions: BTreeSet<RegionId>,
+    decided_regions: BTreeSet<RegionId>,
     /// Voting regions that haven't yet run enough checks to show whether they are affected.
     #[serde(default)]
     #[serde(rename = "undecided")]
-undecided_regions: BTreeSet<RegionId>,
+    undecided_regions: BTreeSet<RegionId>,
 }
 
 impl RecentChecks {
@@ -103,7 +103,9 @@ impl RecentChecks {
     /// Returns `true` if failures have been intermittent and too few checks have passed since to
     /// rule out a failure rate. A single region with a bad network isn't enough.
     pub fn is_rate_suspected(&self) -> bool {
-        let failed_recently = |window: &&Window| window.with_ongoing_run().consecutive_successes() < SUCCESSES_TO_CLEAR_SUSPICION;
+        let failed_recently = |window: &&Window| {
+            window.with_ongoing_run().consecutive_successes() < SUCCESSES_TO_CLEAR_SUSPICION
+        };
         self.rate.is_none()
             && self.is_tracking()
             && self.consecutive_successes < SUCCESSES_TO_CLEAR_SUSPICION
@@ -155,12 +157,15 @@ impl RecentChecks {
     pub fn success_ratio(&self, region_id: RegionId, fail_after: u32, rounds: u32) -> f64 {
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
         let ongoing_failures = window.run.map_or(0, |run| run.failures);
-        if self.outage_since(region_id).is_some() || (self.rate.is_none() && ongoing_failures >= fail_after) {
+        if self.outage_since(region_id).is_some()
+            || (self.rate.is_none() && ongoing_failures >= fail_after)
+        {
             return 0.0;
         }
         let elapsed_checks = if self.rate.is_some() { 0 } else { rounds.min(WINDOW_SIZE) };
         let checks = window.sample_size.max(elapsed_checks).max(1);
-        1.0 - f64::from(window.failures_in_last(checks) + ongoing_failures) / f64::from(checks + ongoing_failures)
+        1.0 - f64::from(window.failures_in_last(checks) + ongoing_failures)
+            / f64::from(checks + ongoing_failures)
     }
 
     /// Returns the regions affected by the active failure rate, their state, and when they entered
@@ -181,7 +186,11 @@ impl RecentChecks {
     /// `31 % of checks fail since 2026-03-12 11:37:02 UTC (answers 502)`.
     pub fn message(&self) -> Option<String> {
         let ActiveRate { percent, since, .. } = self.rate.as_ref()?;
-        Some(format!("{percent} % of checks fail since {} ({})", format_utc(*since), self.cause.describe()))
+        Some(format!(
+            "{percent} % of checks fail since {} ({})",
+            format_utc(*since),
+            self.cause.describe()
+        ))
     }
 
     /// Updates the failure rate status of each region in `regions`.

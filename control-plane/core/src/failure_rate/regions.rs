@@ -27,9 +27,13 @@ impl RecentChecks {
             rate.decided_regions.is_empty()
                 || rate.decided_regions.contains(id)
                 || rate.regions.contains(id)
-                || self.regions.get(id).is_some_and(|window| window.sample_size >= MIN_NEW_REGION_CHECKS)
+                || self
+                    .regions
+                    .get(id)
+                    .is_some_and(|window| window.sample_size >= MIN_NEW_REGION_CHECKS)
         };
-        (rate.decided_regions, rate.undecided_regions) = rule.voters.iter().copied().partition(is_decided);
+        (rate.decided_regions, rate.undecided_regions) =
+            rule.voters.iter().copied().partition(is_decided);
         rate.min_regions = Some(rate.min_regions.unwrap_or(rule.quorum).min(rate.regions.len()));
     }
 
@@ -40,17 +44,21 @@ impl RecentChecks {
     /// Returns the regions that fail at least roughly as often as the quorum does, and the windows
     /// to measure the rate from. The windows exclude outliers that fail far more often.
     pub(super) fn failing_regions(&self, quorum: usize) -> (BTreeSet<RegionId>, Vec<Window>) {
-        let mut counts: Vec<u32> = self.regions.values().map(|window| window.failure_count()).collect();
+        let mut counts: Vec<u32> =
+            self.regions.values().map(|window| window.failure_count()).collect();
         counts.sort_unstable_by(|a, b| b.cmp(a));
         let typical_failures = counts.get(quorum.saturating_sub(1)).copied().unwrap_or(0);
 
         // Count episodes too, because failures that rotate between regions leave some windows
         // temporarily empty.
         let is_failing = |(id, window): &(&RegionId, &Window)| {
-            4 * window.failure_count() >= typical_failures.max(1) || self.episode_count(**id) >= MIN_EPISODES_PER_REGION
+            4 * window.failure_count() >= typical_failures.max(1)
+                || self.episode_count(**id) >= MIN_EPISODES_PER_REGION
         };
         let failing = || self.regions.iter().filter(is_failing);
-        let typical = failing().map(|(_, window)| *window).filter(|window| window.failure_count() <= 2 * typical_failures + 2);
+        let typical = failing()
+            .map(|(_, window)| *window)
+            .filter(|window| window.failure_count() <= 2 * typical_failures + 2);
         let measured = self.rotating_failure_windows(quorum).unwrap_or_else(|| typical.collect());
         (failing().map(|(region_id, _)| *region_id).collect(), measured)
     }
@@ -65,7 +73,8 @@ impl RecentChecks {
         }
 
         let failing_at = |age| windows.iter().filter(|window| window.has_failed(age)).count();
-        let rounds_with_failures = |min_regions| (0..WINDOW_SIZE).filter(|age| failing_at(*age) >= min_regions).count();
+        let rounds_with_failures =
+            |min_regions| (0..WINDOW_SIZE).filter(|age| failing_at(*age) >= min_regions).count();
         (4 * rounds_with_failures(quorum) < rounds_with_failures(1)).then_some(windows)
     }
 }

@@ -7,7 +7,8 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::time::Duration;
 
 /// Bounds on the gap that separates two episodes, which is otherwise one check interval.
-const EPISODE_GAP_BOUNDS_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(4), TimeDelta::from_secs(25));
+const EPISODE_GAP_BOUNDS_MS: (TimeDelta, TimeDelta) =
+    (TimeDelta::from_secs(4), TimeDelta::from_secs(25));
 /// A longer run of failures is always an outage, however high the failure rate.
 pub(super) const MAX_RUN_LENGTH: u32 = 20;
 /// A run of failures is treated as an outage if its probability under the current failure rate is
@@ -61,9 +62,12 @@ impl FailureRateRule {
     /// measured.
     pub(super) fn outage_threshold(&self, percent: u32) -> u32 {
         let probability = f64::from(percent + 10) / 100.0;
-        let quorum_probability = if self.quorum > 1 { probability * probability } else { probability };
+        let quorum_probability =
+            if self.quorum > 1 { probability * probability } else { probability };
         let chances = std::iter::successors(Some(1.0), |chance| Some(chance * quorum_probability));
-        let plausible = (0..MAX_RUN_LENGTH).zip(chances).take_while(|(_, chance)| *chance > MIN_RUN_PROBABILITY);
+        let plausible = (0..MAX_RUN_LENGTH)
+            .zip(chances)
+            .take_while(|(_, chance)| *chance > MIN_RUN_PROBABILITY);
         plausible.last().map_or(0, |(failures, _)| failures + 1).max(self.thresholds.fail_after)
     }
 }

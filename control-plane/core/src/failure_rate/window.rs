@@ -10,11 +10,11 @@ pub const WINDOW_SIZE: u32 = u64::BITS;
 pub(super) struct Window {
     /// One bit per check, set if the check failed. The least significant bit is the latest check.
     #[serde(rename = "failed")]
-failure_bits: u64,
+    failure_bits: u64,
     /// Number of checks that belong to the active failure rate or, without one, were recorded since
     /// the first failure.
     #[serde(rename = "of_rate")]
-pub(super) sample_size: u32,
+    pub(super) sample_size: u32,
     /// The ongoing run of failures, which hasn't yet been followed by a success.
     pub(super) run: Option<FailureRun>,
     /// Start time of the latest recorded check.
@@ -25,7 +25,7 @@ pub(super) sample_size: u32,
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct FailureRun {
     #[serde(rename = "began_at")]
-pub(super) started_at: Timestamp,
+    pub(super) started_at: Timestamp,
     pub(super) failures: u32,
     /// Whether the run is too long to be explained by a failure rate.
     pub(super) is_outage: bool,
@@ -35,7 +35,7 @@ pub(super) started_at: Timestamp,
     /// Outages in fewer regions still count, because a round-robin load balancer can direct all
     /// failures to one region at a time.
     #[serde(rename = "is_shared")]
-pub(super) is_quorum_outage: bool,
+    pub(super) is_quorum_outage: bool,
 }
 
 impl FailureRun {

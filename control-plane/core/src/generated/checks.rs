@@ -36,7 +36,8 @@ impl Period {
     /// Returns the slots that are due within both this period and `range`.
     pub fn slots_within(&self, range: &Range<Timestamp>) -> Range<i64> {
         let first_slot_from = |at: Timestamp| self.slots.first_after(at - TimeDelta::MILLISECOND);
-        first_slot_from(range.start.max(self.range.start))..first_slot_from(range.end.min(self.range.end))
+        first_slot_from(range.start.max(self.range.start))
+            ..first_slot_from(range.end.min(self.range.end))
     }
 }
 
@@ -73,7 +74,8 @@ impl SeriesGenerator {
                 let due = period.slots.due_at(slot);
                 let slow = slowdown.as_ref().filter(|(range, _)| range.contains(&due));
                 let phases = slow.map_or(baseline, |(_, phases)| *phases);
-                let mut check = self.successful_check(period, slot, phases, latency_factor(due, rng));
+                let mut check =
+                    self.successful_check(period, slot, phases, latency_factor(due, rng));
                 if outage.as_ref().is_some_and(|range| range.contains(&due)) {
                     check.row = into_failure(check.row);
                 }
@@ -83,7 +85,13 @@ impl SeriesGenerator {
         checks
     }
 
-    fn successful_check(&self, period: &Period, slot: i64, phases: &PhasesMs, factor: f64) -> StoredCheck {
+    fn successful_check(
+        &self,
+        period: &Period,
+        slot: i64,
+        phases: &PhasesMs,
+        factor: f64,
+    ) -> StoredCheck {
         let phases = phases.map(|ms| ms.map(|ms| Micros::from_micros((ms * factor * 1e3) as i64)));
         let due = period.slots.due_at(slot).to_micros();
         let ended = due + phases.into_iter().flatten().sum::<Micros>();

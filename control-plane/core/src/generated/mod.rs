@@ -8,7 +8,7 @@ mod checks;
 mod plan;
 
 pub use checks::{Period, SeriesGenerator, latency_factor};
-pub use plan::{RelativeRange, InvalidPlan, MonitorPlan, HistoryPlan, PhasesMs, SlowdownPlan};
+pub use plan::{HistoryPlan, InvalidPlan, MonitorPlan, PhasesMs, RelativeRange, SlowdownPlan};
 
 /// The label name and value that monitors with generated history must carry. The console shows a
 /// notice while any monitor has this label.

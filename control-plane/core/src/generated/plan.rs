@@ -58,7 +58,7 @@ pub struct RelativeRange {
     /// How long before the end of the history the range starts.
     pub ago: Span,
     #[serde(rename = "lasts")]
-pub duration: Span,
+    pub duration: Span,
 }
 
 /// An error describing why a plan failed validation.
@@ -152,7 +152,10 @@ mod tests {
     #[test]
     fn validation_error_describes_violated_rule() {
         let validate = |text: &str| {
-            serde_json::from_str::<HistoryPlan>(text).expect("a plan").validate().map_err(|error| error.0)
+            serde_json::from_str::<HistoryPlan>(text)
+                .expect("a plan")
+                .validate()
+                .map_err(|error| error.0)
         };
         assert_eq!(validate(PLAN), Ok(()));
         for (valid, invalid, rule) in [

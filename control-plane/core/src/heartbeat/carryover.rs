@@ -4,7 +4,9 @@
 //! discarded when the next run ends.
 
 use super::flood::fault_rank;
-use super::{JobFault, StoredFault, NoData, REPORT_LOST, PingHistory, JobStatus, schedule, immediate_status};
+use super::{
+    JobFault, JobStatus, NoData, PingHistory, REPORT_LOST, StoredFault, immediate_status, schedule,
+};
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::heartbeat::FAILED;
@@ -14,11 +16,11 @@ use serde::{Deserialize, Serialize};
 pub struct Carryover {
     /// The earliest start time for a new fault.
     #[serde(rename = "at")]
-created_at: Timestamp,
+    created_at: Timestamp,
     fault: Option<StoredFault>,
     /// When the job's state became unknown because a ping may have been lost.
     #[serde(rename = "lost_at")]
-ping_lost_at: Option<Timestamp>,
+    ping_lost_at: Option<Timestamp>,
     /// The earliest time at which the next ping can be due.
     pub(super) due_at: Option<Timestamp>,
 }
@@ -30,11 +32,18 @@ impl PingHistory {
         if !before.enabled || before.kind != after.kind {
             // No pings were expected before the edit, so none can be overdue. A failed run still
             // carries over.
-            let failed =
-                self.last_run_fault().or(self.carried_failure()).filter(|_| before.kind == after.kind);
+            let failed = self
+                .last_run_fault()
+                .or(self.carried_failure())
+                .filter(|_| before.kind == after.kind);
             let fault = failed.map(|fault| JobFault { since: now, ..fault }.into());
             *self = Self {
-                carryover: Some(Carryover { created_at: now, fault, ping_lost_at: None, due_at: None }),
+                carryover: Some(Carryover {
+                    created_at: now,
+                    fault,
+                    ping_lost_at: None,
+                    due_at: None,
+                }),
                 ..restarted
             };
             return;
@@ -45,17 +54,24 @@ impl PingHistory {
         // A failed run takes precedence over other faults, because it must also survive a pause.
         let fault = self.carried_failure().or(fault);
         let due_at = Some(due_at.min(schedule::next_due_at(after, &restarted)));
-        self.carryover = Some(Carryover { created_at: now, fault: fault.map(Into::into), ping_lost_at, due_at });
+        self.carryover =
+            Some(Carryover { created_at: now, fault: fault.map(Into::into), ping_lost_at, due_at });
     }
 
     fn carried_failure(&self) -> Option<JobFault> {
-        self.carryover()?.fault.clone()?.into_fault().filter(|fault| fault.reason.word == FAILED.word)
+        self.carryover()?
+            .fault
+            .clone()?
+            .into_fault()
+            .filter(|fault| fault.reason.word == FAILED.word)
     }
 
     /// Preserves `fault` when a new run starts.
     pub(super) fn carry_over_fault(&mut self, fault: JobFault, now: Timestamp) {
         let due_at = self.carryover().and_then(|carryover| carryover.due_at);
-        let created_at = self.carryover().map_or(self.ended_at.unwrap_or(now).min(now), |carryover| carryover.created_at);
+        let created_at = self
+            .carryover()
+            .map_or(self.ended_at.unwrap_or(now).min(now), |carryover| carryover.created_at);
         self.carryover = Some(Carryover {
             created_at,
             fault: Some(self.carried_failure().unwrap_or(fault).into()),
@@ -67,22 +83,29 @@ impl PingHistory {
     /// Returns the carryover unless a run has ended since it was created. Older versions don't
     /// clear it when a run ends.
     pub(super) fn carryover(&self) -> Option<&Carryover> {
-        self.carryover.as_ref().filter(|carryover| self.ended_at.is_none_or(|ended| ended <= carryover.created_at))
+        self.carryover
+            .as_ref()
+            .filter(|carryover| self.ended_at.is_none_or(|ended| ended <= carryover.created_at))
     }
 }
 
 impl Carryover {
     pub(super) fn apply(&self, status: JobStatus) -> JobStatus {
-        let new = status.fault.map(|fault| JobFault { since: fault.since.max(self.created_at), ..fault });
+        let new =
+            status.fault.map(|fault| JobFault { since: fault.since.max(self.created_at), ..fault });
         let fault = match (self.fault.clone().and_then(StoredFault::into_fault), new) {
             (Some(old), Some(new)) if old.state == new.state => {
                 Some(JobFault { since: old.since, ..new })
             }
             (old, new) => std::cmp::max_by_key(old, new, |fault| fault_rank(fault.as_ref())),
         };
-        let lost_ping = |since| NoData { since, missing_since: status.next_change_at, reason: REPORT_LOST };
+        let lost_ping =
+            |since| NoData { since, missing_since: status.next_change_at, reason: REPORT_LOST };
         JobStatus {
-            no_data: status.no_data.or(self.ping_lost_at.map(lost_ping)).filter(|_| fault.is_none()),
+            no_data: status
+                .no_data
+                .or(self.ping_lost_at.map(lost_ping))
+                .filter(|_| fault.is_none()),
             fault,
             ..status
         }
@@ -116,7 +139,9 @@ mod tests {
     fn state(spec: &MonitorSpec, pings: &PingHistory, minute: i64) -> (&'static str, i64) {
         let JobStatus { fault, no_data, .. } = job_status(spec, pings, ts(minute * MINUTE));
         let fault = fault.map(|fault| (fault.reason.word, fault.since.as_millis() / MINUTE));
-        fault.or(no_data.map(|no_data| (no_data.reason, no_data.since.as_millis() / MINUTE))).unwrap_or(("up", 0))
+        fault
+            .or(no_data.map(|no_data| (no_data.reason, no_data.since.as_millis() / MINUTE)))
+            .unwrap_or(("up", 0))
     }
 
     #[test]

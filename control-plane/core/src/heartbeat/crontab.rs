@@ -62,23 +62,28 @@ impl Crontab {
             // As in cron, matching either the day of month or the weekday is enough, unless one of
             // them starts with `*`.
             .dom_and_dow(day.starts_with('*') || weekday.starts_with('*'));
-        let fields: Vec<String> = fields.iter().zip(FIELD_RANGES).map(normalise_oversized_steps).collect();
+        let fields: Vec<String> =
+            fields.iter().zip(FIELD_RANGES).map(normalise_oversized_steps).collect();
         let pattern = parser.build().parse(&abbreviate_names(&fields.join(" "))).ok()?;
-        Some(Self { pattern, is_fixed_time: !minute.starts_with('*') && !hour.starts_with('*'), zone })
+        Some(Self {
+            pattern,
+            is_fixed_time: !minute.starts_with('*') && !hour.starts_with('*'),
+            zone,
+        })
     }
 
     /// Returns the first run after the given time, or `None` if the expression never matches (such
     /// as 30 February).
     pub fn next_after(&self, after: Timestamp) -> Option<Timestamp> {
-        let mut from = jiff::Timestamp::from_second(
-            after.div_euclid(TimeDelta::from_secs(1)).checked_add(1)?,
-        )
-        .ok()?;
+        let mut from =
+            jiff::Timestamp::from_second(after.div_euclid(TimeDelta::from_secs(1)).checked_add(1)?)
+                .ok()?;
         loop {
             let offset = self.zone.to_offset(from);
             let local_time = self.next_local_match(offset.to_datetime(from))?;
             let at = offset.to_timestamp(local_time).ok()?;
-            match self.zone.following(from).next().filter(|transition| transition.timestamp() <= at) {
+            match self.zone.following(from).next().filter(|transition| transition.timestamp() <= at)
+            {
                 Some(transition) => {
                     from = transition.timestamp();
                     if self.is_fixed_time && local_time < transition.offset().to_datetime(from) {
@@ -120,7 +125,8 @@ mod tests {
 
     #[test]
     fn next_run_matches_debian_cron() {
-        let parse_time = |text: &str| text.parse::<jiff::Timestamp>().expect("a time").as_millisecond();
+        let parse_time =
+            |text: &str| text.parse::<jiff::Timestamp>().expect("a time").as_millisecond();
         for (line, after, next) in [
             ("30 2 * * *", "2027-10-31T02:30+02", "2027-11-01T02:30+01"),
             ("30 2 * * *", "2027-10-31T02:10+01", "2027-11-01T02:30+01"),

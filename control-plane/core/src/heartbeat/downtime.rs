@@ -4,7 +4,7 @@
 //! it has no data until its next deadline, which is at least a full grace period after the
 //! downtime.
 
-use super::{NoData, PingHistory, status_from_pings, schedule};
+use super::{NoData, PingHistory, schedule, status_from_pings};
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -13,7 +13,10 @@ pub const REPORT_LOST: &str = "report_lost";
 
 /// Returns the ping history as if a success had arrived at the end of each downtime that could have
 /// hidden a ping. Returns `None` if there was no such downtime.
-pub(super) fn assume_lost_pings(spec: &MonitorSpec, pings: &PingHistory) -> Option<(PingHistory, NoData)> {
+pub(super) fn assume_lost_pings(
+    spec: &MonitorSpec,
+    pings: &PingHistory,
+) -> Option<(PingHistory, NoData)> {
     let mut assumed = PingHistory { downtimes: Vec::new(), ..pings.clone() };
     let mut no_data: Option<NoData> = None;
     let grace = schedule::span_to(spec.heartbeat.grace);
@@ -100,7 +103,8 @@ mod tests {
     fn previous_run_start_does_not_affect_deadline() {
         let hourly = spec(r#""interval": "1h""#);
         let mut pings = PingHistory::default();
-        for (kind, at) in [(PingKind::Start, 0), (PingKind::Success, MINUTE), (PingKind::Success, HOUR)]
+        for (kind, at) in
+            [(PingKind::Start, 0), (PingKind::Success, MINUTE), (PingKind::Success, HOUR)]
         {
             pings.record_ping(&hourly, kind, None, ts(at));
         }

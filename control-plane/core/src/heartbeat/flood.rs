@@ -8,7 +8,7 @@
 use super::{JobFault, JobStatus};
 use crate::correlation::RegionState;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, RAN_TOO_LONG, MISSED};
+use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, MISSED, RAN_TOO_LONG};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of recoveries in quick succession that apply immediately.
@@ -41,13 +41,20 @@ pub struct StoredFault {
 
 impl RecoveryLimiter {
     /// Records that a ping changed the job's fault from `before` to `after`.
-    pub(super) fn record_change(&mut self, before: Option<JobFault>, after: Option<&JobFault>, now: Timestamp) {
-        let Some(before) = before.filter(|before| fault_rank(Some(before)) > fault_rank(after)) else {
+    pub(super) fn record_change(
+        &mut self,
+        before: Option<JobFault>,
+        after: Option<&JobFault>,
+        now: Timestamp,
+    ) {
+        let Some(before) = before.filter(|before| fault_rank(Some(before)) > fault_rank(after))
+        else {
             return;
         };
 
         // Cap the refill time, in case the clock has moved backwards.
-        let refilled_at = self.refilled_at.clamp(now, now + MAX_RECOVERY_BURST * REFILL_INTERVAL) + REFILL_INTERVAL;
+        let refilled_at = self.refilled_at.clamp(now, now + MAX_RECOVERY_BURST * REFILL_INTERVAL)
+            + REFILL_INTERVAL;
         let settling = self.delayed_fault(now).map(|(fault, _)| fault);
         if settling.is_none() && refilled_at - now <= MAX_RECOVERY_BURST * REFILL_INTERVAL {
             *self = Self { refilled_at, settles_at: None, fault: None };
@@ -62,7 +69,9 @@ impl RecoveryLimiter {
     /// Restores the previous fault in `status` while its recovery is being delayed.
     pub(super) fn apply_delay(&self, status: JobStatus, now: Timestamp) -> JobStatus {
         match self.delayed_fault(now) {
-            Some((fault, next_change_at)) if fault_rank(Some(&fault)) > fault_rank(status.fault.as_ref()) => {
+            Some((fault, next_change_at))
+                if fault_rank(Some(&fault)) > fault_rank(status.fault.as_ref()) =>
+            {
                 JobStatus { next_change_at, fault: Some(fault), ..status }
             }
             _ => status,
@@ -87,7 +96,9 @@ impl From<JobFault> for StoredFault {
 impl StoredFault {
     pub(super) fn into_fault(self) -> Option<JobFault> {
         let Self { since, reason, message, summary } = self;
-        let reason = [&FAILED, &LATE, &RAN_TOO_LONG, &MISSED].into_iter().find(|info| info.word == reason)?;
+        let reason = [&FAILED, &LATE, &RAN_TOO_LONG, &MISSED]
+            .into_iter()
+            .find(|info| info.word == reason)?;
         let state =
             if reason.word == LATE.word { RegionState::Degraded } else { RegionState::Down };
         Some(JobFault { state, since, reason, message, summary })
@@ -101,11 +112,12 @@ pub(super) fn fault_rank(fault: Option<&JobFault>) -> u8 {
 #[cfg(test)]
 mod tests {
     use super::super::tests::heartbeat_spec;
-    use super::super::{PingKind, PingHistory, job_status};
+    use super::super::{PingHistory, PingKind, job_status};
     use crate::time::units::ts;
     use proptest::prelude::*;
 
-    const PING_KINDS: [PingKind; 4] = [PingKind::Start, PingKind::Success, PingKind::Failure, PingKind::Log];
+    const PING_KINDS: [PingKind; 4] =
+        [PingKind::Start, PingKind::Success, PingKind::Failure, PingKind::Log];
 
     #[test]
     fn infrequent_recoveries_apply_immediately() {

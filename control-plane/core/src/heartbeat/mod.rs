@@ -4,10 +4,10 @@
 //! The job is modelled as the monitor's only region, so that verdicts, incidents and notifications
 //! work as they do for other monitors.
 
-mod downtime;
 mod carryover;
 mod crontab;
 mod description;
+mod downtime;
 mod flood;
 mod schedule;
 
@@ -21,15 +21,15 @@ use description::{Description, encode_failed_run};
 use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::ReasonInfo;
-use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, RAN_TOO_LONG, MISSED};
+use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, MISSED, RAN_TOO_LONG};
 use hyperverge_protocol::redaction::Redactor;
 use schedule::span_to;
 use std::ops::Range;
 
-pub use downtime::REPORT_LOST;
 pub use carryover::Carryover;
 pub use crontab::Crontab;
-pub use flood::{StoredFault, RecoveryLimiter};
+pub use downtime::REPORT_LOST;
+pub use flood::{RecoveryLimiter, StoredFault};
 pub use schedule::validate_schedule;
 
 /// The placeholder region name for a job. This is not a valid name for a real region.
@@ -197,7 +197,8 @@ fn immediate_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> 
         if no_data.since <= now {
             let Description { message, summary } = overdue_message(pings, assumed_status.due_at);
             let fault = assumed_status.fault.map(|fault| JobFault { message, summary, ..fault });
-            status = JobStatus { no_data: fault.is_none().then_some(no_data), fault, ..assumed_status };
+            status =
+                JobStatus { no_data: fault.is_none().then_some(no_data), fault, ..assumed_status };
         }
     }
 
@@ -222,34 +223,47 @@ fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) ->
     let missed_at = due_at.saturating_add(span_to(options.grace));
     let late_at = options.warn_after.map(|warn_after| due_at.saturating_add(span_to(warn_after)));
     let running_since = pings.running_since();
-    let run_deadline = running_since.map(|started_at| started_at.saturating_add(span_to(options.max_run)));
+    let run_deadline =
+        running_since.map(|started_at| started_at.saturating_add(span_to(options.max_run)));
     let with_fault = |state, since, reason, Description { message, summary }| {
         let fault = JobFault { state, since, reason, message, summary };
         JobStatus { due_at, next_change_at: Timestamp::MAX, fault: Some(fault), no_data: None }
     };
 
-    if let (Some(started_at), Some(run_deadline)) = (running_since, run_deadline.filter(|at| *at <= now)) {
+    if let (Some(started_at), Some(run_deadline)) =
+        (running_since, run_deadline.filter(|at| *at <= now))
+    {
         let started_at = format_utc(started_at);
         let max_run = options.max_run;
-        let message =
-            Description::new(format!("running since {started_at}"), &format!("to end within {max_run}"));
+        let message = Description::new(
+            format!("running since {started_at}"),
+            &format!("to end within {max_run}"),
+        );
         return with_fault(RegionState::Down, run_deadline, &RAN_TOO_LONG, message);
     }
     if let Some(JobFault { state, since, reason, message, summary }) = pings.last_run_fault() {
         return with_fault(state, since, reason, Description { message, summary });
     }
     // A run that started on time is never reported as missed, however long it takes.
-    if let Some(run_deadline) = run_deadline.filter(|_| running_since.is_some_and(|started_at| started_at < missed_at)) {
+    if let Some(run_deadline) =
+        run_deadline.filter(|_| running_since.is_some_and(|started_at| started_at < missed_at))
+    {
         return JobStatus { due_at, next_change_at: run_deadline, fault: None, no_data: None };
     }
 
     let message = || overdue_message(pings, due_at);
     match late_at {
         _ if missed_at <= now => with_fault(RegionState::Down, missed_at, &MISSED, message()),
-        Some(at) if at <= now => {
-            JobStatus { next_change_at: missed_at, ..with_fault(RegionState::Degraded, at, &LATE, message()) }
-        }
-        _ => JobStatus { due_at, next_change_at: late_at.unwrap_or(missed_at), fault: None, no_data: None },
+        Some(at) if at <= now => JobStatus {
+            next_change_at: missed_at,
+            ..with_fault(RegionState::Degraded, at, &LATE, message())
+        },
+        _ => JobStatus {
+            due_at,
+            next_change_at: late_at.unwrap_or(missed_at),
+            fault: None,
+            no_data: None,
+        },
     }
 }
 
@@ -258,8 +272,11 @@ pub fn job_region(revision: i64, status: JobStatus, now: Timestamp) -> MonitorRe
     let missing_since =
         status.no_data.as_ref().map_or(Timestamp::UNIX_EPOCH, |no_data| no_data.missing_since);
     let summary = status.fault.as_ref().and_then(|fault| fault.summary.clone());
-    let fault = status.fault.map(|fault| (fault.state, fault.since, fault.reason.word, Some(fault.message)));
-    let no_data = status.no_data.map(|no_data| (RegionState::Unknown, no_data.since, no_data.reason, None));
+    let fault = status
+        .fault
+        .map(|fault| (fault.state, fault.since, fault.reason.word, Some(fault.message)));
+    let no_data =
+        status.no_data.map(|no_data| (RegionState::Unknown, no_data.since, no_data.reason, None));
     let row = fault.or(no_data).map(|(state, since, reason, message)| StateRow {
         revision,
         state,
@@ -389,7 +406,7 @@ mod tests {
     fn alert_summary_does_not_depend_on_message() {
         let spec = heartbeat_spec("");
         let now = Timestamp::from_millis(6_000 * MINUTE);
-for (reports, expected) in [
+        for (reports, expected) in [
             (&[][..], "no report yet"),
             (&[PingKind::Start], "running since 1970-01-01 00:00:00 UTC"),
             (&[PingKind::Failure], "ended with exit code 3"),
@@ -404,8 +421,11 @@ for (reports, expected) in [
             assert_eq!(StoredFault::from(fault.clone()).into_fault().as_ref(), Some(&fault));
 
             let failure = job_region(1, standing, now).row.unwrap().failure;
-            let summary =
-                crate::notification::summarise_failure(fault.reason.word, Some("reworded"), failure.as_deref());
+            let summary = crate::notification::summarise_failure(
+                fault.reason.word,
+                Some("reworded"),
+                failure.as_deref(),
+            );
             assert_eq!(summary, expected);
         }
     }

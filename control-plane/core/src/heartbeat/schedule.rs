@@ -24,19 +24,28 @@ pub(super) fn next_due_at(spec: &MonitorSpec, pings: &PingHistory) -> Timestamp 
     let last = pings.ended_at.unwrap_or(pings.watched_since);
     let started_at = pings.started_at.filter(|started_at| Some(*started_at) <= pings.ended_at);
     let due_at = match parse_crontab(&spec.heartbeat) {
-        Ok(Some(cron)) => next_run(&cron, started_at.unwrap_or(last), last).unwrap_or(Timestamp::MAX),
+        Ok(Some(cron)) => {
+            next_run(&cron, started_at.unwrap_or(last), last).unwrap_or(Timestamp::MAX)
+        }
         // Invalid cron expressions are rejected when the monitor is saved, so the error case is
         // only a fallback.
-        Ok(None) | Err(_) => started_at.unwrap_or(last).saturating_add(span_to(spec.interval)).max(last),
+        Ok(None) | Err(_) => {
+            started_at.unwrap_or(last).saturating_add(span_to(spec.interval)).max(last)
+        }
     };
-    pings.carryover().and_then(|carryover| carryover.due_at).map_or(due_at, |earliest| earliest.max(due_at))
+    pings
+        .carryover()
+        .and_then(|carryover| carryover.due_at)
+        .map_or(due_at, |earliest| earliest.max(due_at))
 }
 
 /// Returns the scheduled run that follows the run from `started_at` to `ended_at`. A run that
 /// started just before a scheduled time counts as that scheduled run.
 fn next_run(cron: &Crontab, started_at: Timestamp, ended_at: Timestamp) -> Option<Timestamp> {
     let next = cron.next_after(ended_at)?;
-    let Some(following) = cron.next_after(next).filter(|_| next - started_at <= EARLY_PING_TOLERANCE) else {
+    let Some(following) =
+        cron.next_after(next).filter(|_| next - started_at <= EARLY_PING_TOLERANCE)
+    else {
         return Some(next);
     };
     // Scale the tolerance to the schedule: a job that runs every minute is more likely to be slow
@@ -50,7 +59,11 @@ pub(super) fn expected_ping_window(spec: &MonitorSpec, pings: &PingHistory) -> R
         return started_at..started_at.saturating_add(span_to(spec.heartbeat.max_run));
     }
     // Users usually pad the interval, so a ping may arrive well before it is due.
-    let tolerance = if spec.heartbeat.cron.is_some() { EARLY_PING_TOLERANCE } else { span_to(spec.interval) / 2 };
+    let tolerance = if spec.heartbeat.cron.is_some() {
+        EARLY_PING_TOLERANCE
+    } else {
+        span_to(spec.interval) / 2
+    };
     let due = next_due_at(spec, pings);
     due.saturating_sub(tolerance)..due.saturating_add(span_to(spec.heartbeat.grace))
 }
@@ -65,8 +78,10 @@ fn parse_crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldPro
     let zone = zone.map_err(|_| {
         FieldProblem::new("heartbeat.time_zone", "must be a time zone, such as Europe/Berlin")
     })?;
-    let cron = Crontab::parse(expression, zone).filter(|cron| cron.next_after(Timestamp::UNIX_EPOCH).is_some());
-    let message = "must be five fields as in a crontab, such as 0 3 * * *, or a word such as @daily";
+    let cron = Crontab::parse(expression, zone)
+        .filter(|cron| cron.next_after(Timestamp::UNIX_EPOCH).is_some());
+    let message =
+        "must be five fields as in a crontab, such as 0 3 * * *, or a word such as @daily";
     cron.map(Some).ok_or_else(|| FieldProblem::new("heartbeat.cron", message))
 }
 

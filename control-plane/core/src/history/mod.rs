@@ -38,7 +38,7 @@ pub struct History {
     pub arrivals: Vec<ReceivedReport>,
     /// Agents' reporting progress, in addition to the progress carried by this monitor's reports.
     #[serde(rename = "marks")]
-pub watermarks: Vec<AgentWatermark>,
+    pub watermarks: Vec<AgentWatermark>,
     /// The periods during which agents were distrusted.
     #[serde(rename = "discredits")]
     pub distrust_periods: Vec<DistrustPeriod>,
@@ -125,10 +125,10 @@ pub struct ReceivedReport {
     pub region_id: RegionId,
     pub revision: i64,
     #[serde(rename = "step")]
-pub report: SlotReport,
+    pub report: SlotReport,
     /// The agent's reporting progress, from the batch that contained this report.
     #[serde(rename = "through")]
-pub watermark: BatchWatermark,
+    pub watermark: BatchWatermark,
 }
 
 /// The time up to which a batch declared its agent's results to be complete.
@@ -137,14 +137,14 @@ pub watermark: BatchWatermark,
 pub enum BatchWatermark {
     /// The batch included this watermark.
     #[serde(rename = "said")]
-Reported(Timestamp),
+    Reported(Timestamp),
     /// The batch didn't include a watermark.
     #[serde(rename = "unsaid")]
-Absent,
+    Absent,
     /// The watermark has been deleted, but the agent had reported at least up to the batch's own
     /// slots.
     #[serde(rename = "forgotten")]
-Pruned,
+    Pruned,
 }
 
 /// Records that an agent had reported all of its results up to a given time.
@@ -154,7 +154,7 @@ pub struct AgentWatermark {
     /// When the watermark was received.
     pub received_at: Timestamp,
     #[serde(rename = "through")]
-pub complete_through: Timestamp,
+    pub complete_through: Timestamp,
 }
 
 /// A period during which an agent was distrusted.
@@ -190,7 +190,9 @@ impl History {
     pub fn paused_after(&self, number: i64) -> Option<Timestamp> {
         let start = self.revisions.partition_point(|revision| revision.number <= number);
         let mut later = self.revisions[start..].iter();
-        later.find(|revision| revision.deleted || !revision.spec.enabled).map(|revision| revision.created_at)
+        later
+            .find(|revision| revision.deleted || !revision.spec.enabled)
+            .map(|revision| revision.created_at)
     }
 
     /// Returns `true` if the monitor's agent in the given region was distrusted at `now`.
@@ -203,7 +205,10 @@ impl History {
 
     /// Returns the names of the regions that the `*` wildcard matched at `now`.
     fn public_regions_at(&self, now: Timestamp) -> impl Iterator<Item = &str> {
-        let public = self.regions.iter().filter(move |region| region.is_active_at(now) && !region.is_private(now));
+        let public = self
+            .regions
+            .iter()
+            .filter(move |region| region.is_active_at(now) && !region.is_private(now));
         public.map(|region| region.name.as_str())
     }
 
@@ -224,7 +229,8 @@ impl History {
 
     /// Returns the sorted times at which something other than a report could change the verdict.
     pub fn change_times(&self) -> Vec<Timestamp> {
-        let mut times: Vec<Timestamp> = self.revisions.iter().map(|revision| revision.created_at).collect();
+        let mut times: Vec<Timestamp> =
+            self.revisions.iter().map(|revision| revision.created_at).collect();
         for assignment in &self.assignments {
             times.extend([Some(assignment.assigned_at), assignment.ended_at].into_iter().flatten());
         }

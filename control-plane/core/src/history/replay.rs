@@ -1,11 +1,11 @@
 //! Steps through a monitor's history in time order.
 
-use super::{ReceivedReport, History, AgentWatermark, PastRegion, Revision, BatchWatermark};
+use super::{AgentWatermark, BatchWatermark, History, PastRegion, ReceivedReport, Revision};
 use crate::correlation::{
-    Evaluation, MonitorRegion, LatestCheck, RegionAssignment, RegionState, SlotReport, StateRow,
+    Evaluation, LatestCheck, MonitorRegion, RegionAssignment, RegionState, SlotReport, StateRow,
     Thresholds, Verdict,
 };
-use crate::evaluation::{update_failure_rate, count_reports, compute_verdict};
+use crate::evaluation::{compute_verdict, count_reports, update_failure_rate};
 use crate::failure_rate::RecentChecks;
 use crate::ids::RegionId;
 use crate::incident::ClosureReason;
@@ -174,7 +174,9 @@ impl<'a> Replay<'a> {
 
     fn ending_since(&self, before: Option<&Revision>) -> Option<ClosureReason> {
         let before = &before.filter(|revision| revision.spec.enabled)?.spec;
-        self.current_revision().map_or(Some(ClosureReason::Deleted), |current| ClosureReason::from_spec_change(before, &current.spec))
+        self.current_revision().map_or(Some(ClosureReason::Deleted), |current| {
+            ClosureReason::from_spec_change(before, &current.spec)
+        })
     }
 
     /// Resets the rows of agents that have regained trust, so that their earlier results don't
@@ -182,7 +184,9 @@ impl<'a> Replay<'a> {
     fn reset_after_distrust(&mut self, since: Timestamp) {
         let history = self.history;
         let now = self.now;
-        for period in history.distrust_periods.iter().filter(|period| period.ended_between(since, now)) {
+        for period in
+            history.distrust_periods.iter().filter(|period| period.ended_between(since, now))
+        {
             for (region_id, row) in &mut self.rows {
                 let assignee =
                     history.assignment_at(*region_id, now).map(|assignment| &assignment.agent_id);
@@ -262,9 +266,15 @@ impl<'a> Replay<'a> {
         };
         let Some(assignment) = self.history.assignments.iter().rfind(covers_slot) else { return };
         match arrival.watermark {
-            BatchWatermark::Reported(watermark) => advance_watermark(&mut self.complete_through, &assignment.agent_id, watermark),
+            BatchWatermark::Reported(watermark) => {
+                advance_watermark(&mut self.complete_through, &assignment.agent_id, watermark)
+            }
             BatchWatermark::Pruned => {
-                advance_watermark(&mut self.complete_through, &assignment.agent_id, assignment.slots.due_at(slot));
+                advance_watermark(
+                    &mut self.complete_through,
+                    &assignment.agent_id,
+                    assignment.slots.due_at(slot),
+                );
             }
             BatchWatermark::Absent => {}
         }
@@ -274,8 +284,12 @@ impl<'a> Replay<'a> {
     fn apply_reports(&mut self, arrived: &[ReceivedReport]) {
         let Some(spec) = self.spec() else { return };
         for (region, agent_id) in self.regions.iter_mut().zip(&self.agent_ids) {
-            let (Some(region_id), Some(assignment)) = (region.region_id, &mut region.assignment) else { continue };
-            assignment.complete_through = agent_id.and_then(|agent| self.complete_through.get(agent)).copied();
+            let (Some(region_id), Some(assignment)) = (region.region_id, &mut region.assignment)
+            else {
+                continue;
+            };
+            assignment.complete_through =
+                agent_id.and_then(|agent| self.complete_through.get(agent)).copied();
             let matches_assignment = |arrival: &&ReceivedReport| {
                 arrival.region_id == region_id && arrival.revision == assignment.revision
             };
@@ -309,8 +323,12 @@ impl<'a> Replay<'a> {
         let SlotReport::Check(check) = &arrival.report else { return };
         // Confirmation checks don't advance the slot, because its scheduled check may still arrive.
         let scheduled_slot = check.confirmation.is_none().then_some(check.slot);
-        let current = LatestCheck { slot: scheduled_slot.unwrap_or(check.slot - 1), started_at: check.started_at };
-        let latest = self.latest_checks.entry((arrival.region_id, arrival.revision)).or_insert(current);
+        let current = LatestCheck {
+            slot: scheduled_slot.unwrap_or(check.slot - 1),
+            started_at: check.started_at,
+        };
+        let latest =
+            self.latest_checks.entry((arrival.region_id, arrival.revision)).or_insert(current);
         latest.slot = latest.slot.max(scheduled_slot.unwrap_or(latest.slot));
         latest.started_at = latest.started_at.max(current.started_at);
     }
@@ -321,7 +339,8 @@ impl<'a> Replay<'a> {
         let timestamps = self.regions.iter().flat_map(|region| {
             let assignment = region.assignment.as_ref();
             let complete_through = assignment.and_then(|assignment| assignment.complete_through);
-            let predecessor_complete_through = assignment.and_then(|assignment| assignment.predecessor_complete_through);
+            let predecessor_complete_through =
+                assignment.and_then(|assignment| assignment.predecessor_complete_through);
             let observed = region.row.as_ref().and_then(|row| row.observed_at);
             [complete_through, predecessor_complete_through, observed]
         });
@@ -332,7 +351,11 @@ impl<'a> Replay<'a> {
     }
 }
 
-fn advance_watermark<'a>(watermarks: &mut BTreeMap<&'a str, Timestamp>, agent_id: &'a str, time: Timestamp) {
+fn advance_watermark<'a>(
+    watermarks: &mut BTreeMap<&'a str, Timestamp>,
+    agent_id: &'a str,
+    time: Timestamp,
+) {
     let watermark = watermarks.entry(agent_id).or_insert(time);
     *watermark = time.max(*watermark);
 }

@@ -41,16 +41,17 @@ impl History {
     pub fn regions_at(&self, spec: &MonitorSpec, now: Timestamp) -> Vec<PastRegion<'_>> {
         let revisions = self.revisions_with_same_target(now);
         let configured = spec.regions.iter().map(String::as_str);
-        let regions = voting_region_names(configured, self.public_regions_at(now)).into_iter().map(|name| {
-            let region = self.regions.iter().find(|region| region.name == name);
-            let id = region.filter(|region| region.is_active_at(now)).map(|region| region.id);
-            PastRegion {
-                name,
-                id,
-                assignment: id.and_then(|id| self.assignment_at(id, now)),
-                vote_exclusion: None,
-            }
-        });
+        let regions =
+            voting_region_names(configured, self.public_regions_at(now)).into_iter().map(|name| {
+                let region = self.regions.iter().find(|region| region.name == name);
+                let id = region.filter(|region| region.is_active_at(now)).map(|region| region.id);
+                PastRegion {
+                    name,
+                    id,
+                    assignment: id.and_then(|id| self.assignment_at(id, now)),
+                    vote_exclusion: None,
+                }
+            });
         let mut regions: Vec<PastRegion<'_>> = regions.collect();
 
         let eligibility = |region: &PastRegion<'_>| {
@@ -58,12 +59,17 @@ impl History {
                 Some(ability.region_id) == region.id && revisions.contains(&ability.revision)
             });
             VoteEligibility {
-                able_at: matching.clone().filter_map(|ability| ability.able_at).min().filter(|at| *at <= now),
+                able_at: matching
+                    .clone()
+                    .filter_map(|ability| ability.able_at)
+                    .min()
+                    .filter(|at| *at <= now),
                 has_refused: matching.clone().any(|ability| ability.has_refused),
                 assigned_at: region.assignment.map(|assignment| assignment.assigned_at),
                 is_revoked: self.revocations.iter().any(|revocation| {
                     Some(revocation.region_id) == region.id
-                        && (revocation.from..revocation.until.unwrap_or(Timestamp::MAX)).contains(&now)
+                        && (revocation.from..revocation.until.unwrap_or(Timestamp::MAX))
+                            .contains(&now)
                 }),
             }
         };
@@ -77,9 +83,11 @@ impl History {
 
     /// Returns the range of consecutive revisions, ending at `now`, that share the same target.
     fn revisions_with_same_target(&self, now: Timestamp) -> std::ops::RangeInclusive<i64> {
-        let revisions = || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
+        let revisions =
+            || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
         let Some(latest) = revisions().next() else { return 0..=0 };
-        let last_different = revisions().find(|revision: &&Revision| !revision.spec.has_same_target(&latest.spec));
+        let last_different =
+            revisions().find(|revision: &&Revision| !revision.spec.has_same_target(&latest.spec));
         last_different.map_or(0, |revision| revision.number + 1)..=latest.number
     }
 }

@@ -53,10 +53,10 @@ impl OutagePhase {
 struct StoredPhase {
     paged: bool,
     #[serde(rename = "opening_waits")]
-is_pending: bool,
+    is_pending: bool,
     #[serde(default)]
     #[serde(rename = "opening_held")]
-is_suppressed: bool,
+    is_suppressed: bool,
 }
 
 impl From<StoredPhase> for OutagePhase {

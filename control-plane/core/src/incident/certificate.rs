@@ -4,7 +4,10 @@
 //! whichever is shorter. The second is sent when a quarter of that time remains. Replacing the
 //! certificate resolves the incident.
 
-use super::{Change, Resolution, Condition, Details, Failure, NotifyPolicy, OpenIncident, reconcile, severity};
+use super::{
+    Change, Condition, Details, Failure, NotifyPolicy, OpenIncident, Resolution, reconcile,
+    severity,
+};
 use crate::correlation::{RegionState, RegionView, Scope, Verdict};
 use crate::recovery::{ClosureReason, FailedRegion, Proof};
 use crate::time::{TimeDelta, Timestamp};
@@ -73,7 +76,8 @@ impl Certificate {
 
 /// Returns `true` if automatic certificate warnings apply to the monitor.
 pub fn is_applicable(spec: &MonitorSpec) -> bool {
-    let has_custom_warning = spec.warn.certificate_days.is_some() || spec.warn.certificate_share.is_some();
+    let has_custom_warning =
+        spec.warn.certificate_days.is_some() || spec.warn.certificate_share.is_some();
     spec.enabled && !has_custom_warning && !spec.invert && spec.tls.verify && spec.http.verify
 }
 
@@ -96,19 +100,30 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
 
     if !input.is_enabled || !is_applicable(spec) {
         let resolution = resolution_for("the automatic warning of its certificate is switched off");
-        return (resolution.resolve_without_recovery(ClosureReason::RuleDisabled), spec.enabled.then(WarningState::default));
+        return (
+            resolution.resolve_without_recovery(ClosureReason::RuleDisabled),
+            spec.enabled.then(WarningState::default),
+        );
     }
     if input.certificates.is_empty() {
         return unchanged;
     }
     let Some(&earliest) = input.certificates.values().flatten().min() else {
-        return (resolution_for("its checks no longer use a certificate").resolve_without_recovery(ClosureReason::SubjectChanged), None);
+        return (
+            resolution_for("its checks no longer use a certificate")
+                .resolve_without_recovery(ClosureReason::SubjectChanged),
+            None,
+        );
     };
 
     let due = WarningState { expires_at: earliest.expires_at, count: earliest.warnings_due(now) };
     if due.count > 0 && (open_incident.is_none() || due.expires_at <= warning_state.expires_at) {
         let should_warn = open_incident.map_or(!input.is_down, |_| due.count > warning_state.count);
-        return if should_warn { (expiry_warning(input, earliest, now).into(), Some(due)) } else { unchanged };
+        return if should_warn {
+            (expiry_warning(input, earliest, now).into(), Some(due))
+        } else {
+            unchanged
+        };
     }
 
     let next = (due.expires_at - now <= TRACKING_WINDOW).then(WarningState::default);
@@ -133,10 +148,10 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
 fn expiry_warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -> Failure {
     let remaining = certificate.expires_at - now;
     let expiry = if remaining > TimeDelta::ZERO {
-format!("certificate expires in {}", format_elapsed(remaining))
-} else {
-"certificate has expired".to_owned()
-};
+        format!("certificate expires in {}", format_elapsed(remaining))
+    } else {
+        "certificate has expired".to_owned()
+    };
     let regions = region_views(input, |cert| cert.warnings_due(now) > 0, &expiry, now);
     let is_global = regions.iter().all(|region| region.state == RegionState::Degraded);
 
@@ -145,7 +160,8 @@ format!("certificate expires in {}", format_elapsed(remaining))
     let scope = if is_global { Scope::Global } else { Scope::Regional };
     let scope = input.open_incident.map_or(scope, |open| open.scope.max(scope));
 
-    let summary = format!("{}: its {expiry} ({})", input.spec.name, format_utc(certificate.expires_at));
+    let summary =
+        format!("{}: its {expiry} ({})", input.spec.name, format_utc(certificate.expires_at));
     let reason = "a certificate warns at 14 days or a tenth of its life, and at a quarter of that";
     Failure {
         verdict: Verdict::Degraded,

@@ -1,7 +1,7 @@
 //! Incidents for channels that fail to deliver notifications. They are reported through other
 //! channels.
 
-use super::{Resolution, Condition, Details, Failure, OpenIncident};
+use super::{Condition, Details, Failure, OpenIncident, Resolution};
 use crate::notification::sanitise_line;
 use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
@@ -17,7 +17,8 @@ pub fn failing_condition(name: &str, since: Timestamp, error: &str, now: Timesta
     let name = sanitise_line(name);
     let error = sanitise_line(error);
     let duration = format_elapsed(now.saturating_since(since));
-    let summary = format!("the channel {name} has accepted no notification for {duration}: {error}");
+    let summary =
+        format!("the channel {name} has accepted no notification for {duration}: {error}");
     let reason = "other channels are notified, because this one fails";
     let details = Details { delivery_error: Some(error), ..Details::default() };
     Failure { details, ..Failure::warning(CAUSE, summary, since, reason) }.into()
@@ -39,11 +40,13 @@ pub fn cleared_condition(
         return unrecovered_condition(name, ClosureReason::SubjectChanged);
     };
     let summary = format!("the channel {} no longer fails", sanitise_line(name));
-    Resolution::for_warning(summary, "its receiver accepted a notification").resolve_if_recovered(Some(proof))
+    Resolution::for_warning(summary, "its receiver accepted a notification")
+        .resolve_if_recovered(Some(proof))
 }
 
 /// Returns the condition for a failing channel that was deleted, disabled or edited.
 pub fn unrecovered_condition(name: &str, ending: ClosureReason) -> Condition {
     let summary = format!("the channel {} was {ending} while it failed", sanitise_line(name));
-    Resolution::for_warning(summary, "it has accepted no notification since").resolve_without_recovery(ending)
+    Resolution::for_warning(summary, "it has accepted no notification since")
+        .resolve_without_recovery(ending)
 }

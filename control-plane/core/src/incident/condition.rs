@@ -6,7 +6,7 @@
 
 use super::{Details, Intent};
 use crate::correlation::{RegionView, Scope, Verdict};
-use crate::recovery::{ResolutionOutcome, ClosureReason, Proof};
+use crate::recovery::{ClosureReason, Proof, ResolutionOutcome};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 
@@ -109,7 +109,9 @@ impl Resolution {
     ///
     /// Requiring proof ensures that missing data is never mistaken for a recovery.
     pub fn resolve_if_recovered(self, proof: Option<Proof>) -> Condition {
-        proof.map_or(Condition::Unchanged, |proof| Condition::Resolved(ResolutionOutcome::Recovered(proof), self))
+        proof.map_or(Condition::Unchanged, |proof| {
+            Condition::Resolved(ResolutionOutcome::Recovered(proof), self)
+        })
     }
 
     /// Returns a condition that resolves the incident even though the subject may still be failing,

@@ -1,7 +1,7 @@
 //! Corrects an incident's start and end times to match the verdict history.
 
 use super::late::format_time_range;
-use super::{DetectionDelay, Details, Incident, sentence};
+use super::{Details, DetectionDelay, Incident, sentence};
 use crate::time::{TimeDelta, Timestamp};
 
 /// Corrections smaller than this don't add an event to the timeline.
@@ -38,21 +38,31 @@ pub fn correct_span(
         let was_detected_late = !incident.paged && end < incident.opened_at;
         details.delay = details.delay.or(delay.filter(|_| was_detected_late));
         let duration = end - started_at;
-        let duration_changed = incident.ended_at().map(|at| at - incident.started_at) != Some(duration);
+        let duration_changed =
+            incident.ended_at().map(|at| at - incident.started_at) != Some(duration);
         if duration_changed
             || (Some(&*recovery), details.delay)
                 != (incident.details.recovery.as_ref(), incident.details.delay)
         {
-            summary = sentence::recovery_summary(&incident.subject_name, duration, recovery, details.delay);
+            summary = sentence::recovery_summary(
+                &incident.subject_name,
+                duration,
+                recovery,
+                details.delay,
+            );
         }
     }
 
     let end_shift = recovered_at
         .zip(incident.ended_at())
         .map_or(TimeDelta::ZERO, |(new, old)| (new - old).abs());
-    let event =
-        (end_shift.max((started_at - incident.started_at).abs()) >= MIN_REPORTED_CORRECTION).then(|| {
-            format!("The checks show that the outage lasted {}", format_time_range(started_at, recovered_at))
+    let event = (end_shift.max((started_at - incident.started_at).abs())
+        >= MIN_REPORTED_CORRECTION)
+        .then(|| {
+            format!(
+                "The checks show that the outage lasted {}",
+                format_time_range(started_at, recovered_at)
+            )
         });
 
     let before = (incident.started_at, incident.recovered_at, &incident.summary);

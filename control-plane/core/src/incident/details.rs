@@ -2,7 +2,7 @@
 
 use super::DetectionDelay;
 use crate::ids::ChannelId;
-use crate::recovery::{StoredResolution, FailedRegion};
+use crate::recovery::{FailedRegion, StoredResolution};
 use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -22,7 +22,7 @@ pub struct Details {
     /// underlying outages.
     #[serde(skip_serializing_if = "is_default")]
     #[serde(rename = "spared")]
-pub exempt_channels: BTreeSet<ChannelId>,
+    pub exempt_channels: BTreeSet<ChannelId>,
     /// The items listed in the summary. The incident is updated whenever this set changes.
     #[serde(skip_serializing_if = "is_default")]
     pub members: BTreeSet<String>,
@@ -33,11 +33,11 @@ pub exempt_channels: BTreeSet<ChannelId>,
     /// Percentage of failed checks, for a failure rate incident.
     #[serde(skip_serializing_if = "is_default")]
     #[serde(rename = "percent")]
-pub failure_percent: Option<u32>,
+    pub failure_percent: Option<u32>,
     /// The monitor's failure as of the last time that it reached the quorum.
     #[serde(skip_serializing_if = "is_default")]
     #[serde(rename = "quorum")]
-pub quorum_failure: Option<QuorumFailure>,
+    pub quorum_failure: Option<QuorumFailure>,
     #[serde(skip_serializing_if = "is_default")]
     pub end: Option<StoredResolution>,
     /// The parts of the recovery summary. Set if the summary includes the failure's duration.
@@ -58,7 +58,7 @@ pub struct QuorumFailure {
     pub regions: Vec<FailedRegion>,
     /// A short description of the error that the regions observed.
     #[serde(rename = "seen")]
-pub description: Option<String>,
+    pub description: Option<String>,
     pub rule: Option<FailureRule>,
 }
 
@@ -76,9 +76,9 @@ pub struct RecoveryText {
     /// A clause listing the regions that failed and now have no data.
     #[serde(default, skip_serializing_if = "is_default")]
     #[serde(rename = "unseen")]
-pub no_data_note: Option<String>,
+    pub no_data_note: Option<String>,
     #[serde(rename = "rest")]
-pub suffix: String,
+    pub suffix: String,
     /// Whether the failure was an inverted check, where the target responded although it shouldn't.
     #[serde(default, skip_serializing_if = "is_default")]
     pub was_inverted: bool,

@@ -1,6 +1,6 @@
 //! Incidents for low disk space on the database's volume.
 
-use super::{Resolution, Condition, Failure, OpenIncident};
+use super::{Condition, Failure, OpenIncident, Resolution};
 use crate::capacity::DISK_FULL_WARNING_DAYS;
 use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::time::Timestamp;
@@ -20,20 +20,24 @@ pub fn condition(
 ) -> Condition {
     let Some(free_mb) = free_bytes.map(|bytes| bytes / 1_000_000) else {
         let summary = "the disk of the database cannot be measured any more".to_owned();
-        return Resolution::for_warning(summary, "watch it on its own host").resolve_without_recovery(ClosureReason::Unobserved);
+        return Resolution::for_warning(summary, "watch it on its own host")
+            .resolve_without_recovery(ClosureReason::Unobserved);
     };
 
     let when = match days_until_full {
         Some(0) => "today".to_owned(),
         Some(1) => "in 1 day".to_owned(),
         Some(days) if days <= DISK_FULL_WARNING_DAYS => format!("in {days} days"),
-        Some(days) if days <= DISK_FULL_WARNING_DAYS + HYSTERESIS_DAYS => return Condition::Unchanged,
+        Some(days) if days <= DISK_FULL_WARNING_DAYS + HYSTERESIS_DAYS => {
+            return Condition::Unchanged;
+        }
         _ => {
             let summary = "the disk of the database has room again".to_owned();
             let proof = open.and_then(|open| {
                 Proof::from_observation(Some(Observation::FreeDiskSpace(now)), open.started_at, now)
             });
-            return Resolution::for_warning(summary, "it will not be full within weeks").resolve_if_recovered(proof);
+            return Resolution::for_warning(summary, "it will not be full within weeks")
+                .resolve_if_recovered(proof);
         }
     };
 

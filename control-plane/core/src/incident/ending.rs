@@ -2,9 +2,11 @@
 
 use super::life_cycle::failing_regions;
 use super::severity::severity_with_cause;
-use super::{Change, Resolution, Condition, Details, Finding, Input, OpenIncident, reconcile, sentence};
+use super::{
+    Change, Condition, Details, Finding, Input, OpenIncident, Resolution, reconcile, sentence,
+};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
-use crate::recovery::{ResolutionOutcome, ClosureReason, FailedRegion, Proof};
+use crate::recovery::{ClosureReason, FailedRegion, Proof, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +16,12 @@ const LATE_RESULT_THRESHOLD: TimeDelta = TimeDelta::from_secs(5);
 impl OpenIncident {
     /// Returns the regions that failed, and so can prove that the incident has recovered.
     fn failed_regions(&self) -> Vec<FailedRegion> {
-        let currently_failing = || Finding::from_stored(self.verdict, self.scope).failed_regions(&self.regions);
-        self.details.quorum_failure.as_ref().map_or_else(currently_failing, |quorum| quorum.regions.clone())
+        let currently_failing =
+            || Finding::from_stored(self.verdict, self.scope).failed_regions(&self.regions);
+        self.details
+            .quorum_failure
+            .as_ref()
+            .map_or_else(currently_failing, |quorum| quorum.regions.clone())
     }
 
     /// Returns proof that a region that failed has recovered, if there is any.
@@ -25,9 +31,15 @@ impl OpenIncident {
 
     /// Returns the regions that failed and now have no data, so that their recovery can't be
     /// confirmed.
-    pub fn failed_regions_without_data<'a>(&self, evaluation: &'a Evaluation) -> Vec<&'a RegionView> {
+    pub fn failed_regions_without_data<'a>(
+        &self,
+        evaluation: &'a Evaluation,
+    ) -> Vec<&'a RegionView> {
         let failing: BTreeSet<&str> = failing_regions(&self.regions).map(|entry| entry.0).collect();
-        evaluation.regions_in(RegionState::Unknown).filter(|view| failing.contains(&*view.region)).collect()
+        evaluation
+            .regions_in(RegionState::Unknown)
+            .filter(|view| failing.contains(&*view.region))
+            .collect()
     }
 }
 
@@ -47,10 +59,14 @@ pub(super) fn unrecovered_condition(input: &Input, open: &OpenIncident) -> Optio
 fn find_ending(input: &Input, open: &OpenIncident) -> Option<ClosureReason> {
     let evaluation = &input.evaluation;
     let is_known = evaluation.verdict != Verdict::Unknown;
-    let rules = open.details.quorum_failure.as_ref().and_then(|failure| failure.rule).zip(input.rule);
-    let rate_threshold_raised = rules
-        .is_some_and(|(old, new)| new.rate_percent > old.rate_percent.max(open.details.failure_percent));
-    if open.is_failure_rate() && (input.failure_rate_disabled || (rate_threshold_raised && !evaluation.is_failure_rate())) {
+    let rules =
+        open.details.quorum_failure.as_ref().and_then(|failure| failure.rule).zip(input.rule);
+    let rate_threshold_raised = rules.is_some_and(|(old, new)| {
+        new.rate_percent > old.rate_percent.max(open.details.failure_percent)
+    });
+    if open.is_failure_rate()
+        && (input.failure_rate_disabled || (rate_threshold_raised && !evaluation.is_failure_rate()))
+    {
         return Some(ClosureReason::RuleDisabled);
     }
 
@@ -60,12 +76,19 @@ fn find_ending(input: &Input, open: &OpenIncident) -> Option<ClosureReason> {
     }
 
     failed.retain(|failure| failure.state != RegionState::Unknown);
-    let current_view = |failure: &FailedRegion| evaluation.regions.iter().find(|view| view.region == failure.region);
-    let is_removed = |failure: &FailedRegion| current_view(failure).is_none() || input.revoked_regions.contains(&failure.region);
-    let is_distrusted = |failure| current_view(failure).is_some_and(|view| view.reason.as_deref() == Some(DISTRUSTED));
-    let is_below_quorum = evaluation.verdict == Verdict::Up || (open.is_outage() && !evaluation.is_failure_rate());
-    let quorum_raised =
-        rules.is_some_and(|(old, _)| old.quorum.votes(evaluation.voting_regions) < evaluation.quorum);
+    let current_view = |failure: &FailedRegion| {
+        evaluation.regions.iter().find(|view| view.region == failure.region)
+    };
+    let is_removed = |failure: &FailedRegion| {
+        current_view(failure).is_none() || input.revoked_regions.contains(&failure.region)
+    };
+    let is_distrusted = |failure| {
+        current_view(failure).is_some_and(|view| view.reason.as_deref() == Some(DISTRUSTED))
+    };
+    let is_below_quorum =
+        evaluation.verdict == Verdict::Up || (open.is_outage() && !evaluation.is_failure_rate());
+    let quorum_raised = rules
+        .is_some_and(|(old, _)| old.quorum.votes(evaluation.voting_regions) < evaluation.quorum);
 
     if failed.iter().all(is_removed) {
         Some(ClosureReason::RegionsRemoved)
@@ -77,7 +100,12 @@ fn find_ending(input: &Input, open: &OpenIncident) -> Option<ClosureReason> {
 }
 
 /// Returns the condition that resolves an incident after its monitor has recovered.
-pub(super) fn recovered_condition(input: &Input, open: &OpenIncident, proof: Proof, now: Timestamp) -> Condition {
+pub(super) fn recovered_condition(
+    input: &Input,
+    open: &OpenIncident,
+    proof: Proof,
+    now: Timestamp,
+) -> Condition {
     let evaluation = &input.evaluation;
     let end = ResolutionOutcome::Recovered(proof);
     let remaining_warning = sentence::describe_remaining_warning(evaluation);
@@ -95,16 +123,24 @@ pub(super) fn recovered_condition(input: &Input, open: &OpenIncident, proof: Pro
     let summary = if lacked_data && open.max_down_scope.is_none() {
         sentence::checks_resumed_summary(&input.name, duration) + &remaining_warning
     } else {
-        let text = details.recovery.insert(sentence::recovery_text(open, &without_data, &remaining_warning));
+        let text = details.recovery.insert(sentence::recovery_text(
+            open,
+            &without_data,
+            &remaining_warning,
+        ));
         sentence::recovery_summary(&input.name, duration, text, None)
     };
 
     let mut resolution = build_resolution(open, &input.labels, (summary, &reason));
-    (resolution.regions, resolution.details) = (Some(evaluation.regions.clone()), Some(details.into()));
-    let no_data_reasons = without_data.iter().map(|view| format!("{} saw it fail and has no data now", view.region));
+    (resolution.regions, resolution.details) =
+        (Some(evaluation.regions.clone()), Some(details.into()));
+    let no_data_reasons =
+        without_data.iter().map(|view| format!("{} saw it fail and has no data now", view.region));
     resolution.reasons.extend(no_data_reasons);
     let skipped_by = input.settle_skipped_by.iter();
-    resolution.reasons.extend(skipped_by.map(|user| format!("{user} ended the wait after flapping")));
+    resolution
+        .reasons
+        .extend(skipped_by.map(|user| format!("{user} ended the wait after flapping")));
     Condition::Resolved(end, resolution)
 }
 
@@ -115,7 +151,8 @@ pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
     // For a flapping incident, the recovery happened at the start of the settling period.
     let settle_start = input.settle_until.map(|until| until - input.flap.settle);
     let has_complete_data = open.failed_regions_without_data(&input.evaluation).is_empty();
-    let is_local = Finding::from_stored(open.verdict, open.scope) == Finding::Local && !open.is_outage();
+    let is_local =
+        Finding::from_stored(open.verdict, open.scope) == Finding::Local && !open.is_outage();
     let last_region_recovery = last_recovery(open, &input.evaluation).filter(|_| is_local);
     let recovered = last_region_recovery.or(input.evaluation.since);
     let observed = recovery_before_opening(open, &input.evaluation).or(settle_start).or(recovered);
@@ -130,16 +167,22 @@ pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
 ///
 /// This happens when regions deliver their backlogs one after another following downtime, and
 /// shouldn't count as flapping.
-pub(super) fn recovery_before_opening(open: &OpenIncident, evaluation: &Evaluation) -> Option<Timestamp> {
+pub(super) fn recovery_before_opening(
+    open: &OpenIncident,
+    evaluation: &Evaluation,
+) -> Option<Timestamp> {
     let is_low_priority = !open.is_alerting() && !open.is_flapping && open.max_down_scope.is_none();
     let ended_at = last_recovery(open, evaluation);
-    ended_at.filter(|at| is_low_priority && *at > open.started_at && open.opened_at - *at > LATE_RESULT_THRESHOLD)
+    ended_at.filter(|at| {
+        is_low_priority && *at > open.started_at && open.opened_at - *at > LATE_RESULT_THRESHOLD
+    })
 }
 
 /// Returns when the last of the failed or slow regions recovered.
 fn last_recovery(open: &OpenIncident, evaluation: &Evaluation) -> Option<Timestamp> {
     let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
-    let recovered = evaluation.regions_in(RegionState::Up).filter(|view| failing.contains(&*view.region));
+    let recovered =
+        evaluation.regions_in(RegionState::Up).filter(|view| failing.contains(&*view.region));
     recovered.filter_map(|region| region.since).max()
 }
 
@@ -165,7 +208,8 @@ pub(super) fn resolve(
     text: (String, &str),
     now: Timestamp,
 ) -> Option<Change> {
-    let resolution = Resolution { details: details.map(Box::new), ..build_resolution(open, labels, text) };
+    let resolution =
+        Resolution { details: details.map(Box::new), ..build_resolution(open, labels, text) };
     reconcile(Some(open), Condition::Resolved(end, resolution), now)
 }
 

@@ -3,8 +3,8 @@
 use super::life_cycle::failing_regions;
 use super::severity::severity_with_cause;
 use super::{
-    Details, Failure, Finding, Input, Intent, NotifyPolicy, OpenIncident, OutagePhase, QuorumFailure, flap,
-    sentence, slow,
+    Details, Failure, Finding, Input, Intent, NotifyPolicy, OpenIncident, OutagePhase,
+    QuorumFailure, flap, sentence, slow,
 };
 use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
 use crate::notification::NoticeKind;
@@ -28,7 +28,12 @@ pub(super) fn initial_failure(input: &Input, finding: Finding, now: Timestamp) -
 }
 
 /// Builds the failure that updates an open incident.
-pub(super) fn updated_failure(input: &Input, open: &OpenIncident, finding: Finding, now: Timestamp) -> Failure {
+pub(super) fn updated_failure(
+    input: &Input,
+    open: &OpenIncident,
+    finding: Finding,
+    now: Timestamp,
+) -> Failure {
     let evaluation = &input.evaluation;
     let reached_quorum = reaches_quorum(open, evaluation);
     // Compare failing regions rather than scopes, because a region that only lost its data isn't
@@ -39,9 +44,12 @@ pub(super) fn updated_failure(input: &Input, open: &OpenIncident, finding: Findi
     let is_new_rate = !open.is_failure_rate() && evaluation.is_failure_rate();
     let became_full_outage = open.is_failure_rate() && !evaluation.is_failure_rate();
     let is_intermittent = evaluation.is_failure_rate() || evaluation.is_recovery_uncertain;
-    let is_flapping = || input.flap.is_flapping(&input.transitions, flap::Transition { at: now, is_outage: true });
+    let is_flapping = || {
+        input.flap.is_flapping(&input.transitions, flap::Transition { at: now, is_outage: true })
+    };
     let after_group_wait = now + input.group_wait;
-    let intent_for = |kind, due_at| Some(Intent { kind, due_at, is_low_priority: finding != Finding::Down });
+    let intent_for =
+        |kind, due_at| Some(Intent { kind, due_at, is_low_priority: finding != Finding::Down });
     let is_worse = finding > Finding::from_stored(open.verdict, open.scope);
 
     let (intent, skip_reason) = match open.phase {
@@ -50,7 +58,10 @@ pub(super) fn updated_failure(input: &Input, open: &OpenIncident, finding: Findi
             // incident.
             let is_new = is_new_rate || (is_worse && (finding.is_outage() || !open.is_outage()));
             let should_notify = is_new && !open.is_announced();
-            (intent_for(NoticeKind::Opened, after_group_wait).filter(|_| should_notify), "it did not get worse")
+            (
+                intent_for(NoticeKind::Opened, after_group_wait).filter(|_| should_notify),
+                "it did not get worse",
+            )
         }
         OutagePhase::None => (intent_for(NoticeKind::Opened, after_group_wait), ""),
         OutagePhase::Suppressed | OutagePhase::Due => {
@@ -64,7 +75,10 @@ pub(super) fn updated_failure(input: &Input, open: &OpenIncident, finding: Findi
         }
         // After reaching the quorum again, wait so that one notification also covers the regions
         // that fail moments later.
-        _ => (intent_for(NoticeKind::Widened, if reached_quorum { after_group_wait } else { now }), ""),
+        _ => (
+            intent_for(NoticeKind::Widened, if reached_quorum { after_group_wait } else { now }),
+            "",
+        ),
     };
 
     // Report the outage as starting when the quorum was reached, rather than when the first region
@@ -77,8 +91,9 @@ pub(super) fn updated_failure(input: &Input, open: &OpenIncident, finding: Findi
 
     let is_relapse = intent.is_some() && (reached_quorum || became_full_outage || is_new_rate);
     failure.details.relapses = open.details.relapses + u32::from(is_relapse);
-    if let Some(time_below_quorum) =
-        new_start.map(|start| start - open.started_at).filter(|time_below_quorum| *time_below_quorum > TimeDelta::ZERO)
+    if let Some(time_below_quorum) = new_start
+        .map(|start| start - open.started_at)
+        .filter(|time_below_quorum| *time_below_quorum > TimeDelta::ZERO)
     {
         let duration = format_elapsed(time_below_quorum);
         failure.reasons.push(format!("before that, it failed below its quorum for {duration}"));
@@ -107,13 +122,17 @@ fn build_failure(
     };
 
     let previous = open.and_then(|open| open.details.quorum_failure.as_ref());
-    let is_residual_warning =
-        !finding.is_outage() && !evaluation.is_failure_rate() && open.is_some_and(OpenIncident::is_outage);
-    let quorum_failure = (finding >= Finding::Degraded && !is_residual_warning).then(|| QuorumFailure {
-        regions: finding.failed_regions(&evaluation.regions),
-        description: cause.as_deref().map(|cause| sentence::describe_cause(cause, &evaluation.regions)),
-        rule: input.rule,
-    });
+    let is_residual_warning = !finding.is_outage()
+        && !evaluation.is_failure_rate()
+        && open.is_some_and(OpenIncident::is_outage);
+    let quorum_failure =
+        (finding >= Finding::Degraded && !is_residual_warning).then(|| QuorumFailure {
+            regions: finding.failed_regions(&evaluation.regions),
+            description: cause
+                .as_deref()
+                .map(|cause| sentence::describe_cause(cause, &evaluation.regions)),
+            rule: input.rule,
+        });
     let quorum_failure = quorum_failure.or_else(|| previous.cloned());
 
     Failure {
@@ -125,7 +144,11 @@ fn build_failure(
         started_at,
         overrides_start: true,
         regions: evaluation.regions.clone(),
-        details: Details { failure_percent: evaluation.failure_percent, quorum_failure, ..Details::default() },
+        details: Details {
+            failure_percent: evaluation.failure_percent,
+            quorum_failure,
+            ..Details::default()
+        },
         notify: NotifyPolicy::Explicit(intent),
         reasons: vec![evaluation.describe_votes(), describe_intent(intent, finding, skip_reason)],
     }
@@ -149,14 +172,18 @@ fn describe_intent(intent: Option<Intent>, finding: Finding, skip_reason: &str) 
 fn choose_cause(open: Option<&OpenIncident>, evaluation: &Evaluation) -> Option<String> {
     let previous = open.and_then(|open| open.cause.clone());
     let votes = |cause: &Option<String>| {
-        evaluation.regions_in(RegionState::Down).filter(|region| cause.is_some() && region.reason == *cause).count()
+        evaluation
+            .regions_in(RegionState::Down)
+            .filter(|region| cause.is_some() && region.reason == *cause)
+            .count()
     };
     let has_new_cause = evaluation.verdict != Verdict::Degraded
         && evaluation.verdict != Verdict::Up
         && votes(&evaluation.cause) > votes(&previous);
-    if !has_new_cause && !evaluation.is_failure_rate() && open.is_some_and(OpenIncident::is_outage) {
-previous
-} else {
-evaluation.cause.clone().or(previous.filter(|_| evaluation.down > 0))
-}
+    if !has_new_cause && !evaluation.is_failure_rate() && open.is_some_and(OpenIncident::is_outage)
+    {
+        previous
+    } else {
+        evaluation.cause.clone().or(previous.filter(|_| evaluation.down > 0))
+    }
 }

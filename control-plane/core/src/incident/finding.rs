@@ -49,13 +49,16 @@ impl Finding {
         unknown_since: Option<Timestamp>,
         now: Timestamp,
     ) -> Option<Self> {
-        let has_lasted = |duration_ms| unknown_since.is_some_and(|since| now - since >= duration_ms);
+        let has_lasted =
+            |duration_ms| unknown_since.is_some_and(|since| now - since >= duration_ms);
         match (evaluation.verdict, evaluation.down) {
             (Verdict::Down, _) => Some(Self::Down),
             (Verdict::Degraded, _) => Some(Self::Degraded),
             (Verdict::Up, 0) => None,
             (Verdict::Up, _) => Some(Self::Local),
-            (Verdict::Unknown, 0) if Self::no_data_cause(evaluation).as_deref() == Some(TOKEN_SERVER_REASON) => {
+            (Verdict::Unknown, 0)
+                if Self::no_data_cause(evaluation).as_deref() == Some(TOKEN_SERVER_REASON) =>
+            {
                 has_lasted(NO_TOKEN_AFTER).then_some(Self::NoData)
             }
             (Verdict::Unknown, 0) => has_lasted(NO_DATA_AFTER).then_some(Self::NoData),
@@ -111,8 +114,10 @@ impl Finding {
         for reason in without_data.filter_map(|region| region.reason.as_deref()) {
             *votes.entry(reason).or_default() += 1;
         }
-        let most_common = votes.into_iter().max_by_key(|(reason, votes)| (*votes, std::cmp::Reverse(*reason)));
-        let too_few = (1..evaluation.quorum).contains(&evaluation.voting_regions).then_some(TOO_FEW_REGIONS);
+        let most_common =
+            votes.into_iter().max_by_key(|(reason, votes)| (*votes, std::cmp::Reverse(*reason)));
+        let too_few =
+            (1..evaluation.quorum).contains(&evaluation.voting_regions).then_some(TOO_FEW_REGIONS);
         most_common.map(|(reason, _)| reason).or(too_few).map(str::to_owned)
     }
 }

@@ -35,15 +35,19 @@ pub struct FlapRule {
     /// Number of transitions within the window that counts as flapping, or 0 to disable detection.
     pub changes: u32,
     #[serde(rename = "within_ms")]
-pub window: TimeDelta,
+    pub window: TimeDelta,
     #[serde(rename = "settle_ms")]
-pub settle: TimeDelta,
+    pub settle: TimeDelta,
 }
 
 impl FlapRule {
     pub fn from_policy(flap: &Flap) -> Self {
         let to_millis = TimeDelta::from_std;
-        Self { changes: flap.changes, window: to_millis(flap.within.0), settle: to_millis(flap.settle.0) }
+        Self {
+            changes: flap.changes,
+            window: to_millis(flap.within.0),
+            settle: to_millis(flap.settle.0),
+        }
     }
 
     /// Returns `true` if adding `next` to `transitions` reaches the flapping limit.
@@ -63,7 +67,10 @@ impl FlapRule {
 
 /// Clears `is_outage` on the transitions at or after `since`, because nobody was notified of them.
 pub fn mark_unnotified(transitions: &[Transition], since: Timestamp) -> Vec<Transition> {
-    let downgrade = |transition: &Transition| Transition { is_outage: transition.is_outage && transition.at < since, ..*transition };
+    let downgrade = |transition: &Transition| Transition {
+        is_outage: transition.is_outage && transition.at < since,
+        ..*transition
+    };
     transitions.iter().map(downgrade).collect()
 }
 
@@ -85,14 +92,20 @@ mod tests {
     #[test]
     fn fourth_transition_in_window_is_flapping() {
         let rule = FlapRule { changes: 4, window: ms(1_000), settle: ms(0) };
-        let is_flapping =
-            |times: &[Timestamp], now| rule.is_flapping(&transitions_at(times), Transition { at: now, is_outage: true });
+        let is_flapping = |times: &[Timestamp], now| {
+            rule.is_flapping(&transitions_at(times), Transition { at: now, is_outage: true })
+        };
         assert!(!is_flapping(&[ts(100), ts(200)], ts(300)));
         assert!(is_flapping(&[ts(100), ts(200), ts(300)], ts(400)));
         assert!(is_flapping(&[ts(100), ts(200), ts(300)], ts(1_100)));
         assert!(!is_flapping(&[ts(100), ts(200), ts(300)], ts(1_101)));
         let disabled = FlapRule { changes: 0, ..rule };
-        assert!(!disabled.is_flapping(&transitions_at(&[ts(1); 30]), Transition { at: ts(2), is_outage: true }));
+        assert!(
+            !disabled.is_flapping(
+                &transitions_at(&[ts(1); 30]),
+                Transition { at: ts(2), is_outage: true }
+            )
+        );
     }
 
     #[test]
@@ -105,13 +118,17 @@ mod tests {
             !rule.is_flapping(&transitions, Transition { at: ts(400), is_outage: false }),
             "a warning, then an outage"
         );
-        assert!(rule.is_flapping(&mark_unnotified(&transitions, ts(0)), Transition { at: ts(400), is_outage: false }));
+        assert!(rule.is_flapping(
+            &mark_unnotified(&transitions, ts(0)),
+            Transition { at: ts(400), is_outage: false }
+        ));
     }
 
     #[test]
     fn keeps_only_latest_transitions() {
-        let transitions =
-            (0..100).fold(Vec::new(), |transitions, at| append_transition(&transitions, Transition { at: ts(at), is_outage: true }));
+        let transitions = (0..100).fold(Vec::new(), |transitions, at| {
+            append_transition(&transitions, Transition { at: ts(at), is_outage: true })
+        });
         assert_eq!(transitions, transitions_at(&(68..100).map(ts).collect::<Vec<_>>()));
     }
 }

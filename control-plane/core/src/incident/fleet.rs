@@ -9,8 +9,8 @@
 //! A quarantined agent gets a `global` incident immediately. Global incidents also notify the
 //! default channels.
 
-use super::{Resolution, Condition, Failure, Intent, NotifyPolicy, OpenIncident};
-use crate::correlation::{RegionState, RegionView, AGENT_OFFLINE, Scope};
+use super::{Condition, Failure, Intent, NotifyPolicy, OpenIncident, Resolution};
+use crate::correlation::{AGENT_OFFLINE, RegionState, RegionView, Scope};
 use crate::ids::RegionId;
 use crate::liveness::{Input, OfflineRegion};
 use crate::notification::NoticeKind;
@@ -56,13 +56,23 @@ pub fn region_offline(
 
 /// Returns the escalated condition for a region that has been offline for five minutes.
 pub fn region_still_offline(name: &str, open: &OpenIncident, now: Timestamp) -> Condition {
-    let summary =
-        format!("region {name} has had no agent online for {}", format_elapsed(now - open.started_at));
+    let summary = format!(
+        "region {name} has had no agent online for {}",
+        format_elapsed(now - open.started_at)
+    );
     // Send an opening notification, because the default channels haven't heard about this incident
     // yet.
-    let notify = NotifyPolicy::Explicit(Some(Intent { kind: NoticeKind::Opened, due_at: now, is_low_priority: true }));
-    Failure { notify, regions: open.regions.clone(), ..offline_failure(summary, name, open.started_at) }
-        .into()
+    let notify = NotifyPolicy::Explicit(Some(Intent {
+        kind: NoticeKind::Opened,
+        due_at: now,
+        is_low_priority: true,
+    }));
+    Failure {
+        notify,
+        regions: open.regions.clone(),
+        ..offline_failure(summary, name, open.started_at)
+    }
+    .into()
 }
 
 /// Returns the condition for an agent that has been offline for five minutes while others in its
@@ -102,7 +112,8 @@ pub fn resolve_offline_agent(
     let offline_for = format_elapsed(now - open.started_at);
     let Some(agent) = fleet.agents.iter().find(|agent| agent.id == id) else {
         let summary = format!("agent {name} was offline for {offline_for}, and was then removed");
-        return Resolution::for_warning(summary, "it is not enrolled any more").resolve_without_recovery(ClosureReason::Deleted);
+        return Resolution::for_warning(summary, "it is not enrolled any more")
+            .resolve_without_recovery(ClosureReason::Deleted);
     };
 
     let summary = format!("agent {name} is online again after {offline_for}");
@@ -122,22 +133,30 @@ pub fn resolve_offline_region(
     now: Timestamp,
 ) -> Condition {
     let offline_for = format_elapsed(now - open.started_at);
-    let resolution =
-        |summary, reason| Resolution { regions: Some(Vec::new()), ..Resolution::for_warning(summary, reason) };
+    let resolution = |summary, reason| Resolution {
+        regions: Some(Vec::new()),
+        ..Resolution::for_warning(summary, reason)
+    };
     if !fleet.has_known_agent(id) {
         let summary = format!("region {name} was offline for {offline_for}, and has no agent left");
-        return resolution(summary, "the region has no agent left").resolve_without_recovery(ClosureReason::Deleted);
+        return resolution(summary, "the region has no agent left")
+            .resolve_without_recovery(ClosureReason::Deleted);
     }
 
     let agents = fleet.agents.iter().filter(|agent| agent.region_id == id && !agent.is_quarantined);
-    let proof = agents.filter_map(|agent| heartbeat_proof(agent.last_heartbeat_at, open, now)).next();
+    let proof =
+        agents.filter_map(|agent| heartbeat_proof(agent.last_heartbeat_at, open, now)).next();
     let summary = format!("region {name} is online again after {offline_for}");
     resolution(summary, "an agent of the region is online").resolve_if_recovered(proof)
 }
 
 /// Returns proof of recovery if a heartbeat arrived strictly after the incident's start, which is
 /// itself the time of a heartbeat.
-fn heartbeat_proof(last_heartbeat_at: Option<Timestamp>, open: &OpenIncident, now: Timestamp) -> Option<Proof> {
+fn heartbeat_proof(
+    last_heartbeat_at: Option<Timestamp>,
+    open: &OpenIncident,
+    now: Timestamp,
+) -> Option<Proof> {
     Proof::from_observation(
         last_heartbeat_at.map(Observation::AgentHeartbeat),
         open.started_at,

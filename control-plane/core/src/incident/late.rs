@@ -4,7 +4,7 @@ use super::ending::resolve;
 use super::sentence::{self, DETECTED_LATE_PHRASE};
 use super::{Change, Details, Input, OpenIncident, OutagePhase, flap, plan};
 use crate::correlation::Evaluation;
-use crate::recovery::{ResolutionOutcome, ClosureReason};
+use crate::recovery::{ClosureReason, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -17,14 +17,14 @@ use std::ops::Range;
 pub enum DetectionDelay {
     /// No control plane was running, or the database was unavailable.
     #[serde(rename = "absence")]
-ControlPlaneDown,
+    ControlPlaneDown,
     /// The agents couldn't reach the control plane.
     #[serde(rename = "connection")]
-AgentsDisconnected,
+    AgentsDisconnected,
     /// The recovery arrived before enough failures had been counted, for example because an edit
     /// reset the streaks.
     #[serde(rename = "overtaken")]
-RecoveredFirst,
+    RecoveredFirst,
 }
 
 impl DetectionDelay {
@@ -59,8 +59,10 @@ pub fn open_retroactively(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Option<(Input, Change)> {
-    let input =
-        Input { flap: flap::FlapRule::default(), ..Input::new(spec, worst_evaluation.clone(), group_wait) };
+    let input = Input {
+        flap: flap::FlapRule::default(),
+        ..Input::new(spec, worst_evaluation.clone(), group_wait)
+    };
     let mut opened = plan(&input, now).change?;
     opened.started_at = started_at;
     Some((input, opened))
@@ -74,9 +76,14 @@ pub fn resolve_retroactively(
     (up_period, end): (&Range<Timestamp>, ResolutionOutcome),
     now: Timestamp,
 ) -> Option<Change> {
-    let relapse_note = format!(". It failed again at {}, which is a new incident", format_utc(up_period.end));
-    let (summary, details) = describe_resolution(spec, open, (up_period.start, end), (&relapse_note, None));
-    let reason = format!("the checks show a recovery {}", format_time_range(up_period.start, Some(up_period.end)));
+    let relapse_note =
+        format!(". It failed again at {}, which is a new incident", format_utc(up_period.end));
+    let (summary, details) =
+        describe_resolution(spec, open, (up_period.start, end), (&relapse_note, None));
+    let reason = format!(
+        "the checks show a recovery {}",
+        format_time_range(up_period.start, Some(up_period.end))
+    );
     resolve(open, &spec.labels, (end, Some(details)), (summary, &reason), now)
 }
 
@@ -88,7 +95,8 @@ pub fn backfill_incident(
     now: Timestamp,
 ) -> Option<(Input, Change, Change)> {
     let &MissedOutage { spec, ref span, worst_evaluation, delay, end } = outage;
-    let (input, mut opened) = open_retroactively(spec, worst_evaluation, span.start, group_wait, now)?;
+    let (input, mut opened) =
+        open_retroactively(spec, worst_evaluation, span.start, group_wait, now)?;
     if delay.is_none() {
         let reason = "it was over before its results arrived".to_owned();
         (opened.intent, opened.reasons) = (None, vec![worst_evaluation.describe_votes(), reason]);
@@ -103,7 +111,8 @@ pub fn backfill_incident(
     };
 
     let (summary, details) = describe_resolution(spec, &open, (span.end, end), ("", delay));
-    let reason = format!("the checks show an outage {}", format_time_range(span.start, Some(span.end)));
+    let reason =
+        format!("the checks show an outage {}", format_time_range(span.start, Some(span.end)));
     let resolved = resolve(&open, &spec.labels, (end, Some(details)), (summary, &reason), now)?;
     Some((input, opened, resolved))
 }
@@ -132,7 +141,12 @@ fn describe_resolution(
     let duration_text = format_elapsed(duration);
     let cause_note = sentence::past_cause_clause(open);
     let delay_note = sentence::delay_suffix(delay);
-    (format!("{name} {action} while it was down, after {duration_text}{cause_note}{suffix}{delay_note}"), details)
+    (
+        format!(
+            "{name} {action} while it was down, after {duration_text}{cause_note}{suffix}{delay_note}"
+        ),
+        details,
+    )
 }
 
 pub(super) fn format_time_range(start: Timestamp, end: Option<Timestamp>) -> String {

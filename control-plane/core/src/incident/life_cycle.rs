@@ -1,11 +1,11 @@
 //! The incident state machine, shared by all subjects. This is the only module that can construct a
 //! [`Change`].
 
-use super::condition::{Resolution, Condition, Failure, NotifyPolicy};
+use super::condition::{Condition, Failure, NotifyPolicy, Resolution};
 use super::{Details, EventKind, Finding, Intent, OpenIncident, OutagePhase};
 use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
 use crate::notification::NoticeKind;
-use crate::recovery::{ResolutionOutcome, ClosureReason};
+use crate::recovery::{ClosureReason, ResolutionOutcome};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 use std::cmp::Ordering;
@@ -55,18 +55,24 @@ impl Change {
 
     /// Returns `true` if this change requests the first notification for an outage.
     pub(super) fn opens_outage(&self) -> bool {
-        self.intent.is_some_and(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority)
+        self.intent
+            .is_some_and(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority)
     }
 }
 
 /// Returns the change, if any, that brings a subject's open incident in line with its `condition`.
-pub fn reconcile(open: Option<&OpenIncident>, condition: Condition, now: Timestamp) -> Option<Change> {
+pub fn reconcile(
+    open: Option<&OpenIncident>,
+    condition: Condition,
+    now: Timestamp,
+) -> Option<Change> {
     match (open, condition) {
         (None, Condition::Failing(failure)) => {
             Some(failure_change((EventKind::Opened, false), *failure, now))
         }
         (Some(open), Condition::Failing(failure)) => {
-            let started_at = if failure.overrides_start { failure.started_at } else { open.started_at };
+            let started_at =
+                if failure.overrides_start { failure.started_at } else { open.started_at };
             let update = (
                 classify_update(open, &failure, now)?,
                 !open.details.exempt_channels.is_subset(&failure.details.exempt_channels),
@@ -83,12 +89,16 @@ pub fn reconcile(open: Option<&OpenIncident>, condition: Condition, now: Timesta
             change.details.end = Some(end.into());
             Some(Change { verdict, scope, intent, ..change })
         }
-        (None, Condition::Settling(..) | Condition::Resolved(..)) | (_, Condition::Unchanged) => None,
+        (None, Condition::Settling(..) | Condition::Resolved(..)) | (_, Condition::Unchanged) => {
+            None
+        }
     }
 }
 
 fn classify_update(open: &OpenIncident, failure: &Failure, now: Timestamp) -> Option<EventKind> {
-    let rank = |verdict, scope, details: &Details| (Finding::from_stored(verdict, scope), scope, details.stage);
+    let rank = |verdict, scope, details: &Details| {
+        (Finding::from_stored(verdict, scope), scope, details.stage)
+    };
     let before = rank(open.verdict, open.scope, &open.details);
     match rank(failure.verdict, failure.scope, &failure.details).cmp(&before) {
         Ordering::Greater => Some(EventKind::Widened),
@@ -102,7 +112,8 @@ fn classify_update(open: &OpenIncident, failure: &Failure, now: Timestamp) -> Op
 fn has_changed(open: &OpenIncident, failure: &Failure, now: Timestamp) -> bool {
     let percentages = open.details.failure_percent.zip(failure.details.failure_percent);
     let has_grown = percentages.is_some_and(|(old, new)| new >= old + MIN_FAILURE_RATE_INCREASE);
-    ((has_grown || open.cause != failure.cause) && now - open.changed_at >= MIN_CAUSE_UPDATE_INTERVAL)
+    ((has_grown || open.cause != failure.cause)
+        && now - open.changed_at >= MIN_CAUSE_UPDATE_INTERVAL)
         || open.is_failure_rate() != (failure.cause.as_deref() == Some(FAILURE_RATE))
         || open.details.members != failure.details.members
         || open.details.exempt_channels != failure.details.exempt_channels
@@ -112,15 +123,25 @@ fn has_changed(open: &OpenIncident, failure: &Failure, now: Timestamp) -> bool {
 
 /// Builds the change for an ongoing failure. `adds_channels` is set if a previously exempt channel
 /// is now affected.
-fn failure_change((kind, adds_channels): (EventKind, bool), failure: Failure, now: Timestamp) -> Change {
+fn failure_change(
+    (kind, adds_channels): (EventKind, bool),
+    failure: Failure,
+    now: Timestamp,
+) -> Change {
     let Failure { verdict, scope, severity, cause, summary, regions, details, reasons, .. } =
         failure;
-    let delayed_intent = |kind, delay| Some(Intent { kind, due_at: now.saturating_add(delay), is_low_priority: true });
+    let delayed_intent = |kind, delay| {
+        Some(Intent { kind, due_at: now.saturating_add(delay), is_low_priority: true })
+    };
     let intent = match (failure.notify, kind) {
         (NotifyPolicy::Explicit(intent), _) => intent,
-        (NotifyPolicy::IfNewOrWorse { delay: delay_ms }, EventKind::Opened) => delayed_intent(NoticeKind::Opened, delay_ms),
-        (NotifyPolicy::IfNewOrWorse { delay: delay_ms }, _) => delayed_intent(NoticeKind::Widened, delay_ms)
-            .filter(|_| kind == EventKind::Widened || adds_channels),
+        (NotifyPolicy::IfNewOrWorse { delay: delay_ms }, EventKind::Opened) => {
+            delayed_intent(NoticeKind::Opened, delay_ms)
+        }
+        (NotifyPolicy::IfNewOrWorse { delay: delay_ms }, _) => {
+            delayed_intent(NoticeKind::Widened, delay_ms)
+                .filter(|_| kind == EventKind::Widened || adds_channels)
+        }
     };
 
     let started_at = failure.started_at;

@@ -61,12 +61,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::recovery::ClosureReason;
 pub use announcement::{Announcement, OutagePhase};
-pub use condition::{Resolution, Condition, Failure, NotifyPolicy};
+pub use condition::{Condition, Failure, NotifyPolicy, Resolution};
 pub use correction::{CorrectedSpan, correct_span};
 pub use details::{Details, FailureRule, QuorumFailure, RecoveryText};
 pub use ending::{close_unrecovered, recovered_at};
 pub use finding::{Finding, NO_DATA_AFTER, UNCONFIRMED_AFTER};
-pub use late::{DetectionDelay, MissedOutage, resolve_retroactively, backfill_incident, open_retroactively};
+pub use late::{
+    DetectionDelay, MissedOutage, backfill_incident, open_retroactively, resolve_retroactively,
+};
 pub use latency::LatencySubject;
 pub use life_cycle::{Change, reconcile};
 pub use open::OpenIncident;
@@ -136,11 +138,11 @@ pub struct Input {
     /// The monitor's name.
     pub name: String,
     #[serde(rename = "open")]
-pub open_incident: Option<OpenIncident>,
+    pub open_incident: Option<OpenIncident>,
     pub evaluation: Evaluation,
     /// How long the opening notification waits to be grouped with related incidents.
     #[serde(rename = "group_wait_ms")]
-pub group_wait: TimeDelta,
+    pub group_wait: TimeDelta,
     /// The monitor's labels. The `severity` label caps the incident's severity.
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
@@ -150,7 +152,7 @@ pub group_wait: TimeDelta,
     /// oldest first.
     #[serde(default)]
     #[serde(rename = "turns")]
-pub transitions: Vec<flap::Transition>,
+    pub transitions: Vec<flap::Transition>,
     /// The earliest time at which the incident may resolve, if the monitor is flapping.
     #[serde(default)]
     #[serde(rename = "hold_until")]
@@ -159,7 +161,7 @@ pub transitions: Vec<flap::Transition>,
     /// recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "wait_ended_by")]
-pub settle_skipped_by: Option<String>,
+    pub settle_skipped_by: Option<String>,
     /// When the verdict became unknown, counting only time in which results were expected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_since: Option<Timestamp>,
@@ -169,22 +171,22 @@ pub settle_skipped_by: Option<String>,
     /// The monitor's [`recovery_window_ms`]. Absent from evidence stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "recheck_ms")]
-pub recovery_window: Option<TimeDelta>,
+    pub recovery_window: Option<TimeDelta>,
     /// The monitor's `notify_after` delay, if configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "notify_after_ms")]
-pub notify_after: Option<TimeDelta>,
+    pub notify_after: Option<TimeDelta>,
     /// Whether failure rate detection is disabled (`failure_rate: false`).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_rate_off")]
-pub failure_rate_disabled: bool,
+    pub failure_rate_disabled: bool,
     /// The monitor's current failure thresholds. Absent from evidence stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<FailureRule>,
     /// The regions whose agents are all revoked.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     #[serde(rename = "revoked")]
-pub revoked_regions: BTreeSet<String>,
+    pub revoked_regions: BTreeSet<String>,
 }
 
 impl Input {
@@ -232,5 +234,5 @@ pub struct Intent {
     /// Whether the notification is low priority, because fewer regions than the quorum are down.
     #[serde(default)]
     #[serde(rename = "quiet")]
-pub is_low_priority: bool,
+    pub is_low_priority: bool,
 }

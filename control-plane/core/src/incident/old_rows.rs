@@ -3,7 +3,7 @@
 
 use super::{DetectionDelay, Finding, Incident, QuorumFailure, RecoveryText, Track};
 use crate::correlation::FAILURE_RATE;
-use crate::recovery::{StoredResolution, EndKind, ClosureReason, FailedRegion};
+use crate::recovery::{ClosureReason, EndKind, FailedRegion, StoredResolution};
 use crate::subject::SubjectKind;
 
 // Released wording. Don't update these patterns when you reword a summary.
@@ -66,8 +66,12 @@ impl Incident {
 /// Infers how an incident ended from its summary.
 pub fn parse_end(summary: &str) -> StoredResolution {
     // Only search the first clause, because the rest may quote the target's response.
-    let first_clause = summary.split("; ").next().and_then(|text| text.split(". ").next()).unwrap_or(summary);
-    let reason = LEGACY_ENDING_PHRASES.into_iter().find(|(phrase, _)| first_clause.contains(phrase)).map(|(_, ending)| ending);
+    let first_clause =
+        summary.split("; ").next().and_then(|text| text.split(". ").next()).unwrap_or(summary);
+    let reason = LEGACY_ENDING_PHRASES
+        .into_iter()
+        .find(|(phrase, _)| first_clause.contains(phrase))
+        .map(|(_, ending)| ending);
     StoredResolution { kind: reason.map_or(EndKind::Recovered, ClosureReason::kind), reason }
 }
 
@@ -95,8 +99,13 @@ fn infer_quorum_failure(incident: &Incident) -> Option<QuorumFailure> {
             region.state.parse().ok().filter(|state| finding.failed_states().contains(state))?;
         Some(FailedRegion { region: region.region.clone(), state })
     });
-    (is_open && incident.track != Track::Certificate && finding >= Finding::Degraded)
-        .then(|| QuorumFailure { regions: failed.collect(), description: incident.describe_cause(), rule: None })
+    (is_open && incident.track != Track::Certificate && finding >= Finding::Degraded).then(|| {
+        QuorumFailure {
+            regions: failed.collect(),
+            description: incident.describe_cause(),
+            rule: None,
+        }
+    })
 }
 
 /// Parses the percentage at the start of a failure rate message.
@@ -129,6 +138,9 @@ mod tests {
         let summary = format!("a{UNSEEN}1m 5s: eu has no data; it was: answers 500. {late}");
         assert_eq!(delay(&summary), Some(DetectionDelay::ControlPlaneDown));
         let RecoveryText { no_data_note, suffix, .. } = parse_recovery(&summary).unwrap();
-        assert_eq!((no_data_note.as_deref(), &*suffix), (Some("eu has no data"), "; it was: answers 500"));
+        assert_eq!(
+            (no_data_note.as_deref(), &*suffix),
+            (Some("eu has no data"), "; it was: answers 500")
+        );
     }
 }

@@ -23,10 +23,10 @@ pub struct OpenIncident {
     /// Whether the incident's resolution has previously been delayed because of flapping.
     #[serde(default)]
     #[serde(rename = "flaps")]
-pub is_flapping: bool,
+    pub is_flapping: bool,
     /// The widest scope reached while the verdict was down, if it ever was.
     #[serde(rename = "widest_down")]
-pub max_down_scope: Option<Scope>,
+    pub max_down_scope: Option<Scope>,
     /// Whether this incident must remain a warning, so that an outage opens a separate incident
     /// (see `outage.rs`).
     #[serde(default, rename = "is_noticed", skip_serializing_if = "std::ops::Not::not")]
@@ -34,7 +34,7 @@ pub max_down_scope: Option<Scope>,
     /// Whether the monitor also has an earlier warning incident that is still open.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_above_warning")]
-pub has_open_warning: bool,
+    pub has_open_warning: bool,
     #[serde(default, skip_serializing_if = "Details::is_empty")]
     pub details: Details,
 }

@@ -54,7 +54,9 @@ impl OpenIncident {
 pub fn recovery_window(spec: &MonitorSpec) -> TimeDelta {
     let to_millis = TimeDelta::from_std;
     let checks = i64::from(spec.policy.recover_after.max(1));
-    to_millis(spec.interval.0).saturating_mul(checks) + to_millis(spec.timeout().0) + RESULT_DELIVERY
+    to_millis(spec.interval.0).saturating_mul(checks)
+        + to_millis(spec.timeout().0)
+        + RESULT_DELIVERY
 }
 
 /// Returns `true` if `finding` needs its own incident alongside the open warning.
@@ -78,13 +80,15 @@ pub(super) fn has_ended(input: &Input, open: &OpenIncident, now: Timestamp) -> b
 
     // Without an open warning, require a much older failure, so that the last region to recover
     // doesn't get a new incident.
-    let min_age = if open.has_open_warning { window_ms } else { window_ms.max(UNRELATED_FAILURE_AGE) };
+    let min_age =
+        if open.has_open_warning { window_ms } else { window_ms.max(UNRELATED_FAILURE_AGE) };
     let predates_outage =
         |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - min_age);
     let narrowed_at = (open.verdict != Verdict::Down).then_some(open.changed_at);
     // A region's results may be delayed, so require a failure that happened after the other regions
     // recovered.
-    let still_fails_after = |at: Timestamp| now - at >= window_ms && evaluation.last_failed_at > Some(at);
+    let still_fails_after =
+        |at: Timestamp| now - at >= window_ms && evaluation.last_failed_at > Some(at);
 
     open.max_down_scope.is_none()
         || input.settle_until.is_some()

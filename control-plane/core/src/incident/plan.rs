@@ -1,11 +1,11 @@
 //! Determines a monitor's condition, including whether it is flapping.
 
-use super::ending::{self, recovery_before_opening, recovered_at};
-use super::failure::{updated_failure, initial_failure, reaches_quorum};
+use super::ending::{self, recovered_at, recovery_before_opening};
+use super::failure::{initial_failure, reaches_quorum, updated_failure};
 use super::severity::severity_with_cause;
 use super::{
-    Change, Resolution, Condition, EventKind, Finding, Input, OpenIncident, OutagePhase, Plan, flap, reconcile,
-    outage, slow,
+    Change, Condition, EventKind, Finding, Input, OpenIncident, OutagePhase, Plan, Resolution,
+    flap, outage, reconcile, slow,
 };
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
@@ -20,22 +20,34 @@ const LATE_FAILURE_WINDOW: TimeDelta = TimeDelta::from_secs(5);
 pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let evaluation = &input.evaluation;
     let is_slow = slow::warrants_incident(input.open_incident.as_ref(), evaluation);
-    let finding =
-        Finding::from_evaluation(evaluation, input.unknown_since, now).or(is_slow.then_some(Finding::Local));
-    let is_separate = |open: &&OpenIncident| finding.is_some_and(|finding| outage::needs_separate_incident(open, finding));
+    let finding = Finding::from_evaluation(evaluation, input.unknown_since, now)
+        .or(is_slow.then_some(Finding::Local));
+    let is_separate = |open: &&OpenIncident| {
+        finding.is_some_and(|finding| outage::needs_separate_incident(open, finding))
+    };
     let open = input.open_incident.as_ref().filter(|open| !is_separate(open));
 
     let (condition, settle_until) = match open {
         Some(open) => monitor_condition(input, open, (finding, is_slow), now),
         None => {
             let active = finding.filter(|finding| finding.is_outage() || !evaluation.is_recovering);
-            let active = active.filter(|finding| *finding != Finding::Local || !belongs_to_previous_incident(input, now));
-            (active.map_or(Condition::Unchanged, |finding| initial_failure(input, finding, now).into()), None)
+            let active = active.filter(|finding| {
+                *finding != Finding::Local || !belongs_to_previous_incident(input, now)
+            });
+            (
+                active.map_or(Condition::Unchanged, |finding| {
+                    initial_failure(input, finding, now).into()
+                }),
+                None,
+            )
         }
     };
 
     let change = reconcile(open, condition, now);
-    let transitions = change.as_ref().map_or_else(|| input.transitions.clone(), |change| updated_transitions(input, change, now));
+    let transitions = change.as_ref().map_or_else(
+        || input.transitions.clone(),
+        |change| updated_transitions(input, change, now),
+    );
     Plan { change, settle_until, transitions }
 }
 
@@ -123,16 +135,20 @@ fn settling_resolution(input: &Input, open: &OpenIncident, now: Timestamp) -> Re
     let name = &input.name;
     let settle = format_elapsed(input.flap.settle);
     let state = if open.failed_regions_without_data(&input.evaluation).is_empty() {
-"it is up again"
-} else {
-"it is no longer seen failing"
-};
+        "it is up again"
+    } else {
+        "it is no longer seen failing"
+    };
     let summary = format!(
         "{name} is flapping: {state}, and its incident stays open until it has been up for {settle}"
     );
 
     let mut resolution = Resolution {
-        severity: severity_with_cause((open.verdict, open.scope), open.cause.as_deref(), &input.labels),
+        severity: severity_with_cause(
+            (open.verdict, open.scope),
+            open.cause.as_deref(),
+            &input.labels,
+        ),
         regions: Some(input.evaluation.regions.clone()),
         ..Resolution::for_warning(summary, &input.evaluation.describe_votes())
     };
@@ -155,12 +171,17 @@ fn flapping_reason(input: &Input, open: &OpenIncident, now: Timestamp) -> String
 
 /// Returns the transitions to store after applying `change`.
 fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Transition> {
-    let append = |is_outage| flap::append_transition(&input.transitions, flap::Transition { at: now, is_outage });
+    let append = |is_outage| {
+        flap::append_transition(&input.transitions, flap::Transition { at: now, is_outage })
+    };
     let just_transitioned = input.transitions.last().is_some_and(|transition| transition.at == now);
     match (&input.open_incident, change.kind()) {
-        (Some(open), EventKind::Resolved) if is_exempt_from_flapping(input, open, now) => {
-            input.transitions.iter().copied().filter(|transition| transition.at < open.opened_at).collect()
-        }
+        (Some(open), EventKind::Resolved) if is_exempt_from_flapping(input, open, now) => input
+            .transitions
+            .iter()
+            .copied()
+            .filter(|transition| transition.at < open.opened_at)
+            .collect(),
         (Some(open), EventKind::Resolved) if open.is_alerting() => append(true),
         (Some(open), EventKind::Resolved) if !open.is_outage() => append(false),
         // Nobody was notified of this outage, so its transitions are counted as warnings.
@@ -168,14 +189,20 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
             &flap::mark_unnotified(&input.transitions, open.opened_at),
             flap::Transition { at: now, is_outage: false },
         ),
-        (Some(open), _) if open.is_announced() && reaches_quorum(open, &input.evaluation) => append(true),
+        (Some(open), _) if open.is_announced() && reaches_quorum(open, &input.evaluation) => {
+            append(true)
+        }
         // A warning that opens as an outage resolves continues the same failure, so it isn't a
         // transition.
-        (None, _) if change.verdict == Verdict::Up && just_transitioned => input.transitions.clone(),
+        (None, _) if change.verdict == Verdict::Up && just_transitioned => {
+            input.transitions.clone()
+        }
         // Reaching the quorum is a transition even if the incident was already open. Another
         // low-priority notification for an open incident is not.
         (open, _) => match change.intent.filter(|intent| intent.kind == NoticeKind::Opened) {
-            Some(opening) if !opening.is_low_priority || open.is_none() => append(!opening.is_low_priority),
+            Some(opening) if !opening.is_low_priority || open.is_none() => {
+                append(!opening.is_low_priority)
+            }
             _ => input.transitions.clone(),
         },
     }

@@ -1,6 +1,6 @@
 //! Incidents for secret managers that fail to refresh named secrets.
 
-use super::{Resolution, Condition, Details, Failure, OpenIncident};
+use super::{Condition, Details, Failure, OpenIncident, Resolution};
 use crate::notification::sanitise_line;
 use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::secrets::source::SecretManagerKind;
@@ -33,9 +33,13 @@ pub fn condition(
     (refresh_interval_ms, now): (TimeDelta, Timestamp),
 ) -> Condition {
     let title = manager.display_name();
-    let failed_refreshes =
-        |secret: &StaleSecret| (now - secret.since) / refresh_interval_ms.max(TimeDelta::MILLISECOND);
-    let overdue: Vec<_> = stale.iter().filter(|secret| failed_refreshes(secret) >= FAILED_REFRESH_THRESHOLD).collect();
+    let failed_refreshes = |secret: &StaleSecret| {
+        (now - secret.since) / refresh_interval_ms.max(TimeDelta::MILLISECOND)
+    };
+    let overdue: Vec<_> = stale
+        .iter()
+        .filter(|secret| failed_refreshes(secret) >= FAILED_REFRESH_THRESHOLD)
+        .collect();
     let Some(oldest) = overdue.iter().min_by_key(|secret| secret.since) else {
         let Some(open) = open.filter(|_| stale.is_empty()) else { return Condition::Unchanged };
         return match Proof::from_observation(
@@ -56,7 +60,8 @@ pub fn condition(
         };
     };
 
-    let names: Vec<&str> = overdue.iter().take(MAX_LISTED_SECRETS).map(|secret| secret.name.as_str()).collect();
+    let names: Vec<&str> =
+        overdue.iter().take(MAX_LISTED_SECRETS).map(|secret| secret.name.as_str()).collect();
     let remaining = overdue.len() - names.len();
     let suffix = if remaining > 0 { format!(" and {remaining} more") } else { String::new() };
     let summary = format!(
@@ -70,7 +75,8 @@ pub fn condition(
     // Escalate whenever another secret goes stale. Skip this if no names are stored, as with older
     // versions.
     let stage = open.map(|open| &open.details).map_or(0, |previous| {
-        previous.stage + i64::from(!previous.members.is_empty() && !members.is_subset(&previous.members))
+        previous.stage
+            + i64::from(!previous.members.is_empty() && !members.is_subset(&previous.members))
     });
     let reason = "monitors and channels keep the last values";
     let details = Details { stage, members, ..Details::default() };

@@ -29,9 +29,11 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
 
     let status = match finding {
         Finding::Down | Finding::Degraded if evaluation.is_failure_rate() => {
-            let has_failure_rate = |region: &&RegionView| region.reason.as_deref() == Some(FAILURE_RATE);
+            let has_failure_rate =
+                |region: &&RegionView| region.reason.as_deref() == Some(FAILURE_RATE);
             let regions = evaluation.regions.iter().filter(has_failure_rate).count();
-            let down = evaluation.regions_in(RegionState::Down).filter(|region| !has_failure_rate(region));
+            let down =
+                evaluation.regions_in(RegionState::Down).filter(|region| !has_failure_rate(region));
             let rate = describe_cause(FAILURE_RATE, &evaluation.regions);
             let down = down.map(region_failure_clause);
             let down: String = down.collect();
@@ -46,13 +48,18 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
             format!("is degraded in {affected} of {total} regions")
         }
         Finding::Local if evaluation.down == 0 => {
-            format!("is slow in {} of {total} regions ({})", evaluation.degraded, slow_region_names(evaluation))
+            format!(
+                "is slow in {} of {total} regions ({})",
+                evaluation.degraded,
+                slow_region_names(evaluation)
+            )
         }
         Finding::Local => {
             format!("fails in {} of {total} regions ({})", evaluation.down, down_region_names())
         }
         Finding::Unconfirmed => {
-            let cause = evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
+            let cause =
+                evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
             let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
             let missing_data = describe_missing_data(evaluation);
             return format!("{name} is down in {}{cause}. {missing_data}", down_region_names());
@@ -76,10 +83,9 @@ fn slow_region_names(evaluation: &Evaluation) -> String {
 
 /// Returns a clause such as `; it fails in eu-west: answers 500`.
 fn region_failure_clause(region: &RegionView) -> String {
-    let error = region
-        .reason
-        .as_deref()
-        .map(|reason| summarise_failure(reason, region.message.as_deref(), region.failure.as_deref()));
+    let error = region.reason.as_deref().map(|reason| {
+        summarise_failure(reason, region.message.as_deref(), region.failure.as_deref())
+    });
     let suffix = error.map(|error| format!(": {error}")).unwrap_or_default();
     format!("; it fails in {}{suffix}", region.region)
 }
@@ -142,10 +148,14 @@ pub(super) fn recovery_summary(
     let delay_note = delay_suffix(delay);
     match no_data_note {
         None if *was_inverted => {
-            format!("{name} has stopped answering, as it should, after {duration_text}{suffix}{delay_note}")
+            format!(
+                "{name} has stopped answering, as it should, after {duration_text}{suffix}{delay_note}"
+            )
         }
         None => format!("{name}{RECOVERED_PHRASE}{duration_text}{suffix}{delay_note}"),
-        Some(regions) => format!("{name}{UNCONFIRMED_RECOVERY_PHRASE}{duration_text}: {regions}{suffix}{delay_note}"),
+        Some(regions) => format!(
+            "{name}{UNCONFIRMED_RECOVERY_PHRASE}{duration_text}: {regions}{suffix}{delay_note}"
+        ),
     }
 }
 
@@ -155,11 +165,16 @@ pub(super) fn delay_suffix(delay: Option<DetectionDelay>) -> String {
 
 /// Builds the parts of a recovery summary. `without_data` lists the regions that failed and now
 /// have no data, and `suffix` is appended after the description of the failure.
-pub(super) fn recovery_text(open: &OpenIncident, without_data: &[&RegionView], suffix: &str) -> RecoveryText {
-    let describe = |region: &&RegionView| match region.reason.as_deref().and_then(describe_no_data_reason) {
-        Some(reason) => format!("{} has no data ({reason})", region.region),
-        None => format!("{} has no data", region.region),
-    };
+pub(super) fn recovery_text(
+    open: &OpenIncident,
+    without_data: &[&RegionView],
+    suffix: &str,
+) -> RecoveryText {
+    let describe =
+        |region: &&RegionView| match region.reason.as_deref().and_then(describe_no_data_reason) {
+            Some(reason) => format!("{} has no data ({reason})", region.region),
+            None => format!("{} has no data", region.region),
+        };
     let regions: Vec<String> = without_data.iter().map(describe).collect();
     let no_data_note = (!regions.is_empty()).then(|| regions.join(", "));
     let was_inverted = open.cause.as_deref().and_then(Reason::parse) == Some(Reason::Inverted);
@@ -168,8 +183,10 @@ pub(super) fn recovery_text(open: &OpenIncident, without_data: &[&RegionView], s
 
 /// Returns a clause such as `; it was: connection refused`.
 pub(super) fn past_cause_clause(open: &OpenIncident) -> String {
-    let at_quorum = open.details.quorum_failure.as_ref().and_then(|quorum| quorum.description.clone());
-    let description = at_quorum.or_else(|| Some(describe_cause(open.cause.as_deref()?, &open.regions)));
+    let at_quorum =
+        open.details.quorum_failure.as_ref().and_then(|quorum| quorum.description.clone());
+    let description =
+        at_quorum.or_else(|| Some(describe_cause(open.cause.as_deref()?, &open.regions)));
     description.map(|description| format!("; it was: {description}")).unwrap_or_default()
 }
 
@@ -226,10 +243,13 @@ pub(super) fn stopped_summary(name: &str, ending: ClosureReason) -> (String, &'s
 /// Describes the warning that remains after an outage, if any, for example
 /// `. It still fails in eu-west: answers 500`.
 pub(super) fn describe_remaining_warning(evaluation: &Evaluation) -> Option<String> {
-    let down: Vec<&str> = evaluation.regions_in(RegionState::Down).map(|region| region.region.as_str()).collect();
+    let down: Vec<&str> =
+        evaluation.regions_in(RegionState::Down).map(|region| region.region.as_str()).collect();
     let status = match evaluation.verdict {
         Verdict::Degraded => "is still degraded".to_owned(),
-        _ if evaluation.is_locally_slow() => format!("is still slow in {}", slow_region_names(evaluation)),
+        _ if evaluation.is_locally_slow() => {
+            format!("is still slow in {}", slow_region_names(evaluation))
+        }
         _ if down.is_empty() => return None,
         _ => format!("still fails in {}", down.join(", ")),
     };

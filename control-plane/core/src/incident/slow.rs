@@ -29,5 +29,7 @@ fn is_slowness_incident(open: &OpenIncident) -> bool {
 }
 
 fn was_slow(open: &OpenIncident, region: &RegionView) -> bool {
-    open.regions.iter().any(|previous| previous.region == region.region && previous.state == RegionState::Degraded)
+    open.regions
+        .iter()
+        .any(|previous| previous.region == region.region && previous.state == RegionState::Degraded)
 }

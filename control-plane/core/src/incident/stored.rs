@@ -101,7 +101,11 @@ impl Incident {
 
     /// Returns the regions that were failing when the incident last had a quorum.
     fn failed_regions(&self) -> Vec<FailedRegion> {
-        self.details.quorum_failure.as_ref().map(|quorum| quorum.regions.clone()).unwrap_or_default()
+        self.details
+            .quorum_failure
+            .as_ref()
+            .map(|quorum| quorum.regions.clone())
+            .unwrap_or_default()
     }
 
     /// Returns a short description of the failure, such as `answers 500`.
@@ -121,7 +125,10 @@ impl Incident {
 
     /// Returns the attributes that routes and suppressions match against, given the monitor's
     /// `labels`.
-    pub fn match_attributes(&self, labels: Option<&BTreeMap<String, String>>) -> IncidentAttributes {
+    pub fn match_attributes(
+        &self,
+        labels: Option<&BTreeMap<String, String>>,
+    ) -> IncidentAttributes {
         IncidentAttributes {
             subject: self.subject_kind,
             name: self.subject_name.clone(),

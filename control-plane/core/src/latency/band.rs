@@ -29,12 +29,16 @@ impl Band {
         };
         let median = quantile(50, &|sample| sample.total);
         let p90 = quantile(90, &|sample| sample.total);
-        let distance = (((p90 - median) as f64 * SPREAD_FACTOR) as i64).max(config.margin.as_micros());
-        let phase_median = |index: usize| quantile(50, &|sample| sample.phases.get(index).copied().unwrap_or(0));
+        let distance =
+            (((p90 - median) as f64 * SPREAD_FACTOR) as i64).max(config.margin.as_micros());
+        let phase_median =
+            |index: usize| quantile(50, &|sample| sample.phases.get(index).copied().unwrap_or(0));
         Self {
             median,
             limit: (median + distance).max((median as f64 * config.ratio) as i64),
-            phases: (0..samples.first().map_or(0, |sample| sample.phases.len())).map(phase_median).collect(),
+            phases: (0..samples.first().map_or(0, |sample| sample.phases.len()))
+                .map(phase_median)
+                .collect(),
         }
     }
 }

@@ -44,7 +44,11 @@ impl Baseline {
     }
 
     /// Processes the next check. If `config` is `None`, only the certificate is tracked.
-    pub fn observe(&mut self, row: &NewResult, config: Option<&DetectorConfig>) -> Option<Slowdown> {
+    pub fn observe(
+        &mut self,
+        row: &NewResult,
+        config: Option<&DetectorConfig>,
+    ) -> Option<Slowdown> {
         if row.confirmation_index != 0 {
             return None;
         }
@@ -67,21 +71,32 @@ impl Baseline {
 
     /// Returns when to update the baseline next. The `series` ID is used as jitter to spread out
     /// the updates.
-    pub fn next_update_at(&self, series: i64, config: &DetectorConfig, now: Timestamp) -> Timestamp {
+    pub fn next_update_at(
+        &self,
+        series: i64,
+        config: &DetectorConfig,
+        now: Timestamp,
+    ) -> Timestamp {
         let regular_delay = UPDATE_INTERVAL
-            - (now + TimeDelta::from_millis(series) % UPDATE_INTERVAL * 1_112_461).rem_euclid(UPDATE_INTERVAL);
-        let Some(checks) = self.detector.checks_until_update(config) else { return now + regular_delay };
+            - (now + TimeDelta::from_millis(series) % UPDATE_INTERVAL * 1_112_461)
+                .rem_euclid(UPDATE_INTERVAL);
+        let Some(checks) = self.detector.checks_until_update(config) else {
+            return now + regular_delay;
+        };
         // Back off for a series that has stopped receiving checks, for example because its monitor
         // was deleted.
         let idle_ms = now - self.read_until_us.unwrap_or(TimestampMicros::UNIX_EPOCH).to_millis();
-        now + (checks as i64 * config.interval).max(idle_ms / 2).min(regular_delay).max(MIN_UPDATE_INTERVAL)
+        now + (checks as i64 * config.interval)
+            .max(idle_ms / 2)
+            .min(regular_delay)
+            .max(MIN_UPDATE_INTERVAL)
     }
 }
 
 /// Returns `true` if a check exceeded its series' response time limit or observed a different
 /// certificate.
 pub fn is_unusual(row: &NewResult, limit: Option<Micros>, expires_s: Option<i64>) -> bool {
-    let is_slow =
-        limit.is_some_and(|limit| super::duration(row) > limit) && Sample::from_result(row).is_some();
+    let is_slow = limit.is_some_and(|limit| super::duration(row) > limit)
+        && Sample::from_result(row).is_some();
     is_slow || (row.certificate_expires_s.is_some() && row.certificate_expires_s != expires_s)
 }

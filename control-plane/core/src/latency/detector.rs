@@ -1,7 +1,7 @@
 //! Detects slowdowns in a series' successful checks, processed in order.
 
 use super::rule::MAX_SLOWDOWN_DURATION;
-use super::{Band, SlowdownEndReason, MIN_SAMPLES, DetectorConfig, Sample, Slowdown};
+use super::{Band, DetectorConfig, MIN_SAMPLES, Sample, Slowdown, SlowdownEndReason};
 use crate::time::{Micros, TimeDelta, Timestamp};
 use prost::Message;
 
@@ -87,7 +87,11 @@ impl Detector {
     }
 
     /// Processes a failed check. Timeouts continue a slowdown, but repeated fast failures end it.
-    pub fn observe_failure(&mut self, duration: Micros, config: &DetectorConfig) -> Option<Slowdown> {
+    pub fn observe_failure(
+        &mut self,
+        duration: Micros,
+        config: &DetectorConfig,
+    ) -> Option<Slowdown> {
         let is_quick = duration.as_micros() <= self.band()?.limit;
         self.quick_failures = if is_quick { self.quick_failures.saturating_add(1) } else { 0 };
         (self.quick_failures >= config.recovery_checks).then(|| self.interrupt(config)).flatten()
@@ -156,7 +160,8 @@ impl Detector {
         let band = self.band()?;
         let phase = self.slowdown(config)?.phase? as usize;
         let is_slow_in_other_phase = |sample: &Sample| {
-            let increase = sample.phases.get(phase).map_or(0, |phase_us| phase_us - band.phases[phase]);
+            let increase =
+                sample.phases.get(phase).map_or(0, |phase_us| phase_us - band.phases[phase]);
             10 * increase < sample.total - band.median
         };
         (first > 0 && self.slow[first..].iter().all(is_slow_in_other_phase)).then_some(first)
@@ -173,10 +178,17 @@ impl Detector {
         }
         self.good_checks += 1;
         let has_recovered = self.good_checks >= config.recovery_checks;
-        has_recovered.then(|| self.end_slowdown(self.good_since, SlowdownEndReason::Recovered, config)).flatten()
+        has_recovered
+            .then(|| self.end_slowdown(self.good_since, SlowdownEndReason::Recovered, config))
+            .flatten()
     }
 
-    fn end_slowdown(&mut self, at: i64, ending: SlowdownEndReason, config: &DetectorConfig) -> Option<Slowdown> {
+    fn end_slowdown(
+        &mut self,
+        at: i64,
+        ending: SlowdownEndReason,
+        config: &DetectorConfig,
+    ) -> Option<Slowdown> {
         let ongoing = self.slow_since.zip(self.band());
         let slowdown = ongoing.map(|(since, band)| {
             Slowdown::new(Timestamp::from_millis(since), band, &self.peak_band(config))

@@ -14,6 +14,6 @@ mod slowdown;
 pub use band::Band;
 pub use baseline::{Baseline, ObservedCertificate, is_unusual};
 pub use detector::Detector;
-pub use rule::{MIN_SAMPLES, DetectorConfig};
+pub use rule::{DetectorConfig, MIN_SAMPLES};
 pub use sample::{Phase, Sample, Timing, duration};
-pub use slowdown::{SlowdownEndReason, Slowdown};
+pub use slowdown::{Slowdown, SlowdownEndReason};

@@ -46,7 +46,9 @@ impl Slowdown {
         let (phase, baseline, observed) = phases
             .map(|(phase, (baseline, observed))| (Some(*phase), *baseline, *observed))
             .max_by_key(|(_, baseline, observed)| observed - baseline)
-            .filter(|(_, baseline, observed)| 2 * (observed - baseline) >= slow.median - band.median)
+            .filter(|(_, baseline, observed)| {
+                2 * (observed - baseline) >= slow.median - band.median
+            })
             .unwrap_or((None, band.median, slow.median));
         let factor = slow.median as f64 / band.median.max(1) as f64;
         Self {
@@ -70,6 +72,10 @@ impl Slowdown {
             None => "The check",
         };
         let verb = if self.end.is_some() { "took" } else { "takes" };
-        format!("{subject} {verb} {} instead of {}", format_latency(self.observed), format_latency(self.baseline))
+        format!(
+            "{subject} {verb} {} instead of {}",
+            format_latency(self.observed),
+            format_latency(self.baseline)
+        )
     }
 }

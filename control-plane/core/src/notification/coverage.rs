@@ -7,7 +7,7 @@ use super::labels::Labels;
 use super::name_changes::NameChanges;
 use super::suppression::Matchers;
 use crate::time::Timestamp;
-use crate::uptime::{merge_ranges, intersection};
+use crate::uptime::{intersection, merge_ranges};
 use std::ops::Range;
 
 /// The name and labels that a monitor had from a given time onwards.
@@ -35,15 +35,20 @@ impl Coverage {
         range: &Range<Timestamp>,
     ) -> Vec<Self> {
         let periods = changes.periods(current, range).into_iter();
-        let coverages = periods
-            .map(|(period, matchers)| Self { matchers, times: clip_to_range(times, &period).collect() });
+        let coverages = periods.map(|(period, matchers)| Self {
+            matchers,
+            times: clip_to_range(times, &period).collect(),
+        });
         coverages.filter(|coverage| !coverage.times.is_empty()).collect()
     }
 }
 
 /// Returns the sorted, non-overlapping periods during which a monitor was covered. `identities`
 /// must be in chronological order.
-pub fn covered_periods(coverage: &[Coverage], identities: &[MonitorIdentity]) -> Vec<Range<Timestamp>> {
+pub fn covered_periods(
+    coverage: &[Coverage],
+    identities: &[MonitorIdentity],
+) -> Vec<Range<Timestamp>> {
     let mut times = Vec::new();
     for (period, identity) in identity_periods(identities) {
         for entry in coverage {
@@ -57,7 +62,9 @@ pub fn covered_periods(coverage: &[Coverage], identities: &[MonitorIdentity]) ->
 
 /// Pairs each identity with the period in which it applied. The first identity also covers all
 /// earlier times.
-pub fn identity_periods(identities: &[MonitorIdentity]) -> impl Iterator<Item = (Range<Timestamp>, &MonitorIdentity)> {
+pub fn identity_periods(
+    identities: &[MonitorIdentity],
+) -> impl Iterator<Item = (Range<Timestamp>, &MonitorIdentity)> {
     identities.iter().enumerate().map(|(index, identity)| {
         let since = if index == 0 { Timestamp::MIN } else { identity.since };
         (since..identities.get(index + 1).map_or(Timestamp::MAX, |next| next.since), identity)

@@ -48,9 +48,11 @@ pub(super) fn validate(steps: &[EscalationStep]) -> Vec<FieldProblem> {
                 "must be later than the steps before: each counts from the first notification",
             )
         };
+        problems.extend(
+            error.map(|message| FieldProblem::new(format!("escalate[{index}].after"), message)),
+        );
         problems
-            .extend(error.map(|message| FieldProblem::new(format!("escalate[{index}].after"), message)));
-        problems.extend(validate_channel_names(&step.channels, &format!("escalate[{index}].channels")));
+            .extend(validate_channel_names(&step.channels, &format!("escalate[{index}].channels")));
     }
     problems
 }
@@ -58,5 +60,6 @@ pub(super) fn validate(steps: &[EscalationStep]) -> Vec<FieldProblem> {
 /// Validates a channel's `remind_every` interval.
 pub fn validate_reminder_interval(interval: Span) -> Option<FieldProblem> {
     let is_in_range = (MIN_REMINDER_INTERVAL..=MAX_FOLLOW_UP_DELAY).contains(&interval);
-    (!is_in_range).then(|| FieldProblem::new("remind_every", "must be 1m to 7d, or null for no reminders"))
+    (!is_in_range)
+        .then(|| FieldProblem::new("remind_every", "must be 1m to 7d, or null for no reminders"))
 }

@@ -24,7 +24,9 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
     // All resolutions use the same tag, because email integrations rely on it to close alerts. Put
     // the reason after the tag instead.
     let unrecovered = notice.ending().filter(|unrecovered| !unrecovered.is_recovery());
-    let end = unrecovered.map(|end| format!("{}: ", sanitise_line(&end.kind_label()))).unwrap_or_default();
+    let end = unrecovered
+        .map(|end| format!("{}: ", sanitise_line(&end.kind_label())))
+        .unwrap_or_default();
     format!("[{reminder_prefix}{}] {end}{topic}", status_tag(notice))
 }
 
@@ -33,7 +35,11 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
 pub(super) fn failure_notice<'a>(notice: &'a Notice, opening: Option<&'a Notice>) -> &'a Notice {
     let has_same_subject = |opening: &&Notice| opening.subject.id == notice.subject.id;
     let is_ungrouped_resolution = notice.kind == NoticeKind::Resolved && notice.group.is_none();
-    if is_ungrouped_resolution { opening.filter(has_same_subject).unwrap_or(notice) } else { notice }
+    if is_ungrouped_resolution {
+        opening.filter(has_same_subject).unwrap_or(notice)
+    } else {
+        notice
+    }
 }
 
 /// Returns the group's title and its first few failing members, such as
@@ -41,7 +47,10 @@ pub(super) fn failure_notice<'a>(notice: &'a Notice, opening: Option<&'a Notice>
 ///
 /// Only lists members whose resolution will be sent to this channel.
 fn group_topic(group: &NoticeGroup) -> String {
-    let failing = group.details.iter().filter(|member| member.resolved_at.is_none() && !member.is_context_only);
+    let failing = group
+        .details
+        .iter()
+        .filter(|member| member.resolved_at.is_none() && !member.is_context_only);
     let mut names: Vec<&String> = failing.map(|member| &member.name).collect();
     let title = sanitise_line(&group.title);
     let count = group.failing_count.unwrap_or(0);
@@ -57,7 +66,8 @@ fn group_topic(group: &NoticeGroup) -> String {
     }
 
     names.sort_by_key(|name| !group.new_members.contains(name));
-    let names: Vec<String> = names.into_iter().take(MAX_LISTED_MEMBERS).map(|name| sanitise_line(name)).collect();
+    let names: Vec<String> =
+        names.into_iter().take(MAX_LISTED_MEMBERS).map(|name| sanitise_line(name)).collect();
     match count.saturating_sub(names.len()) {
         0 => format!("{title}: {}", names.join(", ")),
         remaining => format!("{title}: {} and {remaining} more", names.join(", ")),
@@ -82,16 +92,18 @@ fn topic(notice: &Notice) -> String {
         // Append the cause for the generic WARNING tag. Tags such as OFFLINE already say what is
         // wrong.
         let is_generic_tag = notice.kind != NoticeKind::Resolved && status_tag(notice) == "WARNING";
-        let cause = describe_cause(notice).filter(|_| is_generic_tag).map(|cause| format!(": {cause}"));
+        let cause =
+            describe_cause(notice).filter(|_| is_generic_tag).map(|cause| format!(": {cause}"));
         return describe_subject(notice) + &cause.unwrap_or_default();
     }
 
-    let parts: Vec<String> = [describe_cause(notice), describe_extent(notice)].into_iter().flatten().collect();
+    let parts: Vec<String> =
+        [describe_cause(notice), describe_extent(notice)].into_iter().flatten().collect();
     if parts.is_empty() {
-sanitise_line(&notice.summary)
-} else {
-format!("{name}: {}", parts.join(", "))
-}
+        sanitise_line(&notice.summary)
+    } else {
+        format!("{name}: {}", parts.join(", "))
+    }
 }
 
 /// Describes the incident's subject, for example `region eu-west`.
@@ -105,7 +117,8 @@ pub(super) fn describe_subject(notice: &Notice) -> String {
 
 /// Returns a short description of the failure, such as `answers 500`.
 pub(super) fn describe_cause(notice: &Notice) -> Option<String> {
-    summarise_cause(notice.cause.as_deref(), &notice.regions).map(|description| sanitise_line(&description))
+    summarise_cause(notice.cause.as_deref(), &notice.regions)
+        .map(|description| sanitise_line(&description))
 }
 
 /// Describes how many regions are failing, for example `2 of 3 regions`. Returns `None` if regions
@@ -123,7 +136,8 @@ pub(super) fn describe_extent(notice: &Notice) -> Option<String> {
     }
 
     let noun = if total == 1 { "region" } else { "regions" };
-    (notice.subject.kind == "monitor" && failing > 0).then(|| format!("{failing} of {total} {noun}"))
+    (notice.subject.kind == "monitor" && failing > 0)
+        .then(|| format!("{failing} of {total} {noun}"))
 }
 
 /// Formats how long the target was down, if known.

@@ -39,7 +39,10 @@ fn midnight() -> String {
 /// Validates a route's hours and returns all errors.
 pub(super) fn validate(schedule: &[Hours]) -> Vec<FieldProblem> {
     if schedule.len() > MAX_ROUTE_HOURS {
-        return vec![FieldProblem::new("hours", format!("must be at most {MAX_ROUTE_HOURS} spans"))];
+        return vec![FieldProblem::new(
+            "hours",
+            format!("must be at most {MAX_ROUTE_HOURS} spans"),
+        )];
     }
     let mut problems = Vec::new();
     for (index, hours) in schedule.iter().enumerate() {
@@ -48,7 +51,8 @@ pub(super) fn validate(schedule: &[Hours]) -> Vec<FieldProblem> {
             let problem = || FieldProblem::new(format!("hours[{index}].{field}"), message);
             problems.extend(parse_time_of_day(time).is_none().then(problem));
         }
-        let problem = || FieldProblem::new(format!("hours[{index}].time_zone"), INVALID_TIME_ZONE_MESSAGE);
+        let problem =
+            || FieldProblem::new(format!("hours[{index}].time_zone"), INVALID_TIME_ZONE_MESSAGE);
         problems.extend(find_time_zone(&hours.time_zone).is_none().then(problem));
     }
     problems
@@ -57,7 +61,8 @@ pub(super) fn validate(schedule: &[Hours]) -> Vec<FieldProblem> {
 /// Returns when the current uninterrupted active period started, or `None` if `now` is outside the
 /// schedule.
 pub(super) fn active_since(schedule: &[Hours], now: Timestamp) -> Option<Timestamp> {
-    let span_start = |at: Timestamp| schedule.iter().filter_map(|hours| hours.occurrence_start(at)).min();
+    let span_start =
+        |at: Timestamp| schedule.iter().filter_map(|hours| hours.occurrence_start(at)).min();
     std::iter::successors(span_start(now), |start| span_start(*start - TimeDelta::MILLISECOND))
         .take(MAX_MERGED_SPANS)
         .last()
@@ -75,7 +80,10 @@ impl Hours {
             zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?).date();
         let bounds = [parse_time_of_day(&self.from)?, parse_time_of_day(&self.until)?];
         let bounds = bounds.into_iter().flat_map(|minutes| [minutes, minutes + MINUTES_PER_DAY]);
-        bounds.filter_map(|minutes| local_timestamp(&zone, today, minutes)).filter(|boundary| *boundary > at).min()
+        bounds
+            .filter_map(|minutes| local_timestamp(&zone, today, minutes))
+            .filter(|boundary| *boundary > at)
+            .min()
     }
 
     /// Returns the start of the occurrence that contains `at`, if any.
@@ -103,5 +111,6 @@ fn local_timestamp(zone: &TimeZone, day: Date, minutes: i64) -> Option<Timestamp
 fn parse_time_of_day(time: &str) -> Option<i64> {
     let parts: Option<Vec<u8>> = time.trim().split(':').map(|part| part.parse().ok()).collect();
     let (&[hour, minute] | &[hour, minute, 0]) = parts?.as_slice() else { return None };
-    Some(i64::from(hour) * 60 + i64::from(minute)).filter(|total| minute < 60 && *total <= MINUTES_PER_DAY)
+    Some(i64::from(hour) * 60 + i64::from(minute))
+        .filter(|total| minute < 60 && *total <= MINUTES_PER_DAY)
 }

@@ -46,13 +46,15 @@ pub fn check(selector: &Labels, field: &str) -> Vec<FieldProblem> {
         return vec![FieldProblem::new(field, message)];
     }
 
-    let is_valid =
-        |text: &str| (1..=MAX_NAME_BYTES).contains(&text.len()) && !text.chars().any(char::is_control);
+    let is_valid = |text: &str| {
+        (1..=MAX_NAME_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
+    };
     selector
         .iter()
         .filter(|(name, value)| !is_valid(name) || !is_valid(value))
         .map(|(name, _)| {
-            let message = "must have a name and a value of 1 to 63 bytes without control characters";
+            let message =
+                "must have a name and a value of 1 to 63 bytes without control characters";
             FieldProblem::new(format!("{field}.{name}"), message)
         })
         .collect()

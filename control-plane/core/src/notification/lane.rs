@@ -227,30 +227,32 @@ mod tests {
             proptest::bool::weighted(0.3),
             proptest::bool::weighted(0.1),
         );
-        (proptest::collection::vec(row_fields, 1..6), any::<bool>()).prop_map(|(fields, is_resolved)| {
-            let last = fields.len();
-            let number = |index: usize| i64::try_from(index).unwrap() + 1;
-            fields
-                .into_iter()
-                .enumerate()
-                .map(|(index, (state, attempts, next_at, leased, unknown, replayed))| LaneRow {
-                    state,
-                    attempts,
-                    next_at: ts(next_at),
-                    leased: leased && state == DeliveryState::Pending,
-                    outcome_unknown: unknown && attempts > 0,
-                    replayed,
-                    ..row(
-                        number(index),
-                        match index {
-                            0 => NoticeKind::Opened,
-                            _ if is_resolved && index + 1 == last => NoticeKind::Resolved,
-                            _ => NoticeKind::Widened,
-                        },
-                    )
-                })
-                .collect()
-        })
+        (proptest::collection::vec(row_fields, 1..6), any::<bool>()).prop_map(
+            |(fields, is_resolved)| {
+                let last = fields.len();
+                let number = |index: usize| i64::try_from(index).unwrap() + 1;
+                fields
+                    .into_iter()
+                    .enumerate()
+                    .map(|(index, (state, attempts, next_at, leased, unknown, replayed))| LaneRow {
+                        state,
+                        attempts,
+                        next_at: ts(next_at),
+                        leased: leased && state == DeliveryState::Pending,
+                        outcome_unknown: unknown && attempts > 0,
+                        replayed,
+                        ..row(
+                            number(index),
+                            match index {
+                                0 => NoticeKind::Opened,
+                                _ if is_resolved && index + 1 == last => NoticeKind::Resolved,
+                                _ => NoticeKind::Widened,
+                            },
+                        )
+                    })
+                    .collect()
+            },
+        )
     }
 
     proptest! {

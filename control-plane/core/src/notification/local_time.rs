@@ -16,7 +16,9 @@ const UTC_SUFFIX: &str = " UTC";
 
 /// Validates a channel's `time_zone`.
 pub fn validate_time_zone(name: &str) -> Option<FieldProblem> {
-    find_time_zone(name).is_none().then(|| FieldProblem::new("time_zone", INVALID_TIME_ZONE_MESSAGE))
+    find_time_zone(name)
+        .is_none()
+        .then(|| FieldProblem::new("time_zone", INVALID_TIME_ZONE_MESSAGE))
 }
 
 /// Converts every UTC time in `message` to the named time zone.

@@ -4,7 +4,9 @@
 //! details. All channels share this text. Untrusted input, such as a region's error message quoting
 //! a target's response, is sanitised and truncated here.
 
-use super::headline::{failure_notice, describe_extent, headline, format_downtime, describe_subject, describe_cause};
+use super::headline::{
+    describe_cause, describe_extent, describe_subject, failure_notice, format_downtime, headline,
+};
 use super::limits::{LATE_AFTER, MAX_MESSAGE_TEXT_CHARS};
 use super::reasons::suggested_fix;
 use super::{
@@ -115,11 +117,7 @@ pub struct Link {
 
 /// Composes the message for `notice`. `opening` is the notification that first told this recipient
 /// about the incident.
-pub fn compose(
-    notice: &Notice,
-    opening: Option<&Notice>,
-    context: &DeliveryContext,
-) -> Message {
+pub fn compose(notice: &Notice, opening: Option<&Notice>, context: &DeliveryContext) -> Message {
     if let Some(digest) = &notice.digest {
         return compose_digest(notice, digest, context);
     }
@@ -132,7 +130,8 @@ pub fn compose(
             // Skip a heartbeat monitor's placeholder region, because other fields already describe
             // the job.
             "monitor" => {
-                let regions = notice.regions.iter().filter(|region| region.region != JOB_REGION_NAME);
+                let regions =
+                    notice.regions.iter().filter(|region| region.region != JOB_REGION_NAME);
                 regions.map(region_line).collect()
             }
             _ => Vec::new(),
@@ -177,8 +176,10 @@ fn lead_sentence(notice: &Notice) -> String {
     match (&notice.group, notice.kind, format_downtime(notice)) {
         (None, ..) => sanitise_line(&notice.summary),
         (Some(group), NoticeKind::Resolved, Some(duration)) => {
-            let delay_reason = notice.end.as_ref().and_then(|end| end.delay_reason.as_deref()).map(sanitise_line);
-            let delay_note = delay_reason.map(|delay_note| format!(". {delay_note}")).unwrap_or_default();
+            let delay_reason =
+                notice.end.as_ref().and_then(|end| end.delay_reason.as_deref()).map(sanitise_line);
+            let delay_note =
+                delay_reason.map(|delay_note| format!(". {delay_note}")).unwrap_or_default();
             let title = sanitise_line(&group.title);
             let stopped = match group.stopped_count {
                 0 if group.unrecovered.is_some() => {
@@ -204,7 +205,9 @@ fn lead_sentence(notice: &Notice) -> String {
 /// `checkout is down too`.
 fn describe_new_members(notice: &Notice, group: &NoticeGroup) -> Option<String> {
     let first = sanitise_line(group.new_members.first()?);
-    let is_new_and_resolved = |member: &NoticeMember| member.resolved_at.is_some() && group.new_members.contains(&member.name);
+    let is_new_and_resolved = |member: &NoticeMember| {
+        member.resolved_at.is_some() && group.new_members.contains(&member.name)
+    };
     let state = match notice.verdict.as_str() {
         "unknown" => "without data".to_owned(),
         verdict => sanitise_line(verdict),
@@ -221,7 +224,8 @@ fn affected_lines(notice: &Notice) -> Vec<String> {
     let (mut lines, omitted): (Vec<String>, usize) = match (&notice.group, &notice.affected) {
         (Some(group), _) => (member_lines(group), group.omitted_count()),
         (None, Some(affected)) => {
-            let names = affected.monitors.iter().map(|name| format!("{}: no data", sanitise_line(name)));
+            let names =
+                affected.monitors.iter().map(|name| format!("{}: no data", sanitise_line(name)));
             (names.collect(), affected.count.saturating_sub(affected.monitors.len()))
         }
         (None, None) => return Vec::new(),
@@ -234,10 +238,10 @@ fn affected_lines(notice: &Notice) -> Vec<String> {
 
 fn member_lines(group: &NoticeGroup) -> Vec<String> {
     if group.details.is_empty() {
-group.members.iter().map(|name| sanitise_line(name)).collect()
-} else {
-group.details.iter().map(member_line).collect()
-}
+        group.members.iter().map(|name| sanitise_line(name)).collect()
+    } else {
+        group.details.iter().map(member_line).collect()
+    }
 }
 
 /// Formats a group member, for example `checkout-api: answers 500, since 2026-01-02 03:04:05 UTC`.
@@ -294,9 +298,16 @@ fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let without_data = notice.regions.iter().filter(|region| region.state == "unknown");
     let remedy = without_data.filter_map(|region| suggested_fix(region.reason.as_deref()?)).next();
     let remedy = remedy.or_else(|| {
-        notice.cause.as_deref().filter(|cause| *cause == TOO_FEW_REGIONS).and_then(super::reasons::suggested_fix)
+        notice
+            .cause
+            .as_deref()
+            .filter(|cause| *cause == TOO_FEW_REGIONS)
+            .and_then(super::reasons::suggested_fix)
     });
-    add("To do", remedy.filter(|_| !is_resolved && is_about_missing_data(notice)).map(str::to_owned));
+    add(
+        "To do",
+        remedy.filter(|_| !is_resolved && is_about_missing_data(notice)).map(str::to_owned),
+    );
     add("Runbook", notice.runbook.as_deref().map(sanitise_line));
     facts
 }
@@ -307,8 +318,17 @@ fn describe_settling(notice: &Notice, recovered_at: Option<Timestamp>) -> Option
     let recovered_at = recovered_at?;
     let settle_duration = resolved_at.saturating_since(recovered_at);
     let is_recovery = notice.end.as_ref().is_none_or(NoticeEnd::is_recovery);
-    (is_recovery && notice.group.is_none() && settle_duration >= MIN_REPORTED_SETTLE && notice.opened_at <= recovered_at)
-        .then(|| format!("{}, after it had stayed up for {}", format_utc(resolved_at), format_elapsed(settle_duration)))
+    (is_recovery
+        && notice.group.is_none()
+        && settle_duration >= MIN_REPORTED_SETTLE
+        && notice.opened_at <= recovered_at)
+        .then(|| {
+            format!(
+                "{}, after it had stayed up for {}",
+                format_utc(resolved_at),
+                format_elapsed(settle_duration)
+            )
+        })
 }
 
 fn describe_target(notice: &Notice) -> String {
@@ -318,8 +338,11 @@ fn describe_target(notice: &Notice) -> String {
 
     let name = sanitise_line(&notice.subject.name);
     // Show the name as well as the title, because CLI commands need the name.
-    let name =
-        notice.title.as_ref().map(|title| format!("{} ({name})", sanitise_line(title))).unwrap_or(name);
+    let name = notice
+        .title
+        .as_ref()
+        .map(|title| format!("{} ({name})", sanitise_line(title)))
+        .unwrap_or(name);
     match &notice.target {
         Some(target) => format!("{name}, {}", sanitise_line(target)),
         None => describe_subject(notice),
@@ -340,17 +363,14 @@ pub(super) fn outage_span(notice: &Notice) -> (Timestamp, Option<Timestamp>) {
 
 fn build_notes(notice: &Notice, context: &DeliveryContext) -> Vec<String> {
     let mut notes = Vec::new();
-    if notice.kind == NoticeKind::Resolved && notice.opening_included && notice.digest.is_none()
-    {
+    if notice.kind == NoticeKind::Resolved && notice.opening_included && notice.digest.is_none() {
         notes.push(
             "No message about its beginning reached you before; this one tells all of it."
                 .to_owned(),
         );
     }
 
-    notes.extend(
-        notice.follow_up.as_ref().filter(|_| notice.digest.is_none()).map(follow_up_line),
-    );
+    notes.extend(notice.follow_up.as_ref().filter(|_| notice.digest.is_none()).map(follow_up_line));
     if notice.is_partial && notice.digest.is_none() {
         notes.push("Other monitors with the same cause have not recovered yet.".to_owned());
     }
@@ -368,7 +388,8 @@ fn build_notes(notice: &Notice, context: &DeliveryContext) -> Vec<String> {
 }
 
 fn follow_up_line(follow_up: &NoticeFollowUp) -> String {
-    let prefix = format!("Nobody has acknowledged it for {}", format_elapsed(follow_up.unacknowledged));
+    let prefix =
+        format!("Nobody has acknowledged it for {}", format_elapsed(follow_up.unacknowledged));
     match follow_up.step.zip(follow_up.route.as_deref()) {
         Some((step, route)) => {
             format!("{prefix}. This is step {step} of the route {}.", sanitise_line(route))

@@ -35,18 +35,18 @@ mod reasons;
 mod sample;
 mod template;
 
-pub use attempt::{DeliveryUpdate, AttemptResult, NextStep, plan_after_attempt};
+pub use attempt::{AttemptResult, DeliveryUpdate, NextStep, plan_after_attempt};
 pub use channels::*;
 pub use labels::{ANY, LabelMismatch, Labels, check as check_labels, has_labels};
 pub use lane::{DeliveryState, LanePlan, LaneRow, UnknownDeliveryState, plan_lane};
-pub use local_time::{validate_time_zone, localise_times};
+pub use local_time::{localise_times, validate_time_zone};
 pub(crate) use message::sanitise_line;
-pub use message::{DeliveryContext, Fact, Link, Message, CurrentIncidentState, compose};
+pub use message::{CurrentIncidentState, DeliveryContext, Fact, Link, Message, compose};
 pub use notice::{
-    Notice, NoticeAffectedMonitors, NoticeDigest, NoticeEnd, NoticeFollowUp, NoticeGroup, NoticeKind,
-    NoticeMember, NoticeRegion, NoticeSubject, UnknownNoticeKind,
+    Notice, NoticeAffectedMonitors, NoticeDigest, NoticeEnd, NoticeFollowUp, NoticeGroup,
+    NoticeKind, NoticeMember, NoticeRegion, NoticeSubject, UnknownNoticeKind,
 };
-pub use outgoing::{Content, HttpResponse, HttpRequest, OutgoingMessage, Payload, Subscription};
-pub use reasons::{explain_reason, reason_label, summarise_failure, summarise_cause};
+pub use outgoing::{Content, HttpRequest, HttpResponse, OutgoingMessage, Payload, Subscription};
+pub use reasons::{explain_reason, reason_label, summarise_cause, summarise_failure};
 pub use sample::{Preview, build_previews};
 pub use template::Templates;

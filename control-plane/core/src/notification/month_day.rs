@@ -60,7 +60,8 @@ impl fmt::Display for MonthDay {
             Self::Number(LAST_DAY) => f.write_str("last day"),
             Self::Number(number) => write!(f, "{number}"),
             Self::Nth(week, day) => {
-                let (_, name) = ORDINALS.iter().find(|(ordinal, _)| ordinal == week).ok_or(fmt::Error)?;
+                let (_, name) =
+                    ORDINALS.iter().find(|(ordinal, _)| ordinal == week).ok_or(fmt::Error)?;
                 write!(f, "{name} {day}")
             }
             Self::Last(day) => write!(f, "last {day}"),

@@ -6,7 +6,7 @@
 
 use crate::correlation::RegionView;
 use crate::ids::{GroupId, IncidentId};
-use crate::recovery::{StoredResolution, EndKind};
+use crate::recovery::{EndKind, StoredResolution};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
@@ -36,7 +36,11 @@ impl Notice {
     /// recovered if all of its members recovered.
     pub fn ending(&self) -> Option<&NoticeEnd> {
         let unrecovered_member = self.group.as_ref().and_then(|group| group.unrecovered.as_ref());
-        if self.kind == NoticeKind::Resolved { unrecovered_member.or(self.end.as_ref()) } else { None }
+        if self.kind == NoticeKind::Resolved {
+            unrecovered_member.or(self.end.as_ref())
+        } else {
+            None
+        }
     }
 }
 
@@ -93,7 +97,7 @@ pub struct NoticeRegion {
     /// One of `up`, `degraded`, `down` or `unknown`.
     pub state: String,
     #[serde(rename = "since_ms")]
-pub since: Option<Timestamp>,
+    pub since: Option<Timestamp>,
     /// The string form of a `protocol::outcome::Reason`.
     pub reason: Option<String>,
     /// One-sentence description shown to users.
@@ -145,17 +149,17 @@ pub struct Notice {
     pub regions: Vec<NoticeRegion>,
     /// When the target started failing.
     #[serde(rename = "started_at_ms")]
-pub started_at: Timestamp,
+    pub started_at: Timestamp,
     /// When the incident opened.
     #[serde(rename = "opened_at_ms")]
-pub opened_at: Timestamp,
+    pub opened_at: Timestamp,
     #[serde(rename = "resolved_at_ms")]
-pub resolved_at: Option<Timestamp>,
+    pub resolved_at: Option<Timestamp>,
     /// When the target recovered, if that was before the incident resolved. Not stored by older
     /// versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "recovered_at_ms")]
-pub recovered_at: Option<Timestamp>,
+    pub recovered_at: Option<Timestamp>,
     /// How the incident ended. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<NoticeEnd>,
@@ -177,7 +181,7 @@ pub recovered_at: Option<Timestamp>,
     /// The combined notifications, if this notice is a digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "collected")]
-pub digest: Option<NoticeDigest>,
+    pub digest: Option<NoticeDigest>,
     /// The tail of a failed job's log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<String>,
@@ -191,7 +195,7 @@ pub digest: Option<NoticeDigest>,
     /// Whether the severity is higher than in earlier notifications.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_raised")]
-pub severity_increased: bool,
+    pub severity_increased: bool,
     /// Whether the incident is a warning rather than an outage. Not stored by older versions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_low_priority: bool,
@@ -207,7 +211,7 @@ pub struct NoticeEnd {
     /// Explains why the incident was reported late.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "late")]
-pub delay_reason: Option<String>,
+    pub delay_reason: Option<String>,
 }
 
 impl NoticeEnd {
@@ -233,7 +237,7 @@ impl From<StoredResolution> for NoticeEnd {
 pub struct NoticeFollowUp {
     /// Time since the first notification.
     #[serde(rename = "unacknowledged_ms")]
-pub unacknowledged: TimeDelta,
+    pub unacknowledged: TimeDelta,
     /// The name of the route that triggered the escalation.
     pub route: Option<String>,
     /// The escalation step number, starting at 1.
@@ -283,11 +287,11 @@ pub struct NoticeGroup {
     /// notification.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(rename = "news")]
-pub new_members: Vec<String>,
+    pub new_members: Vec<String>,
     /// Total number of members added since the last notification.
     #[serde(default)]
     #[serde(rename = "news_count")]
-pub new_member_count: usize,
+    pub new_member_count: usize,
     /// Number of members that are currently failing. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_count: Option<usize>,
@@ -300,11 +304,11 @@ pub new_member_count: usize,
     /// When the first member started failing. Not stored by older versions.
     #[serde(default)]
     #[serde(rename = "started_at_ms")]
-pub started_at: Option<Timestamp>,
+    pub started_at: Option<Timestamp>,
     /// When the last member recovered, once all members have.
     #[serde(default)]
     #[serde(rename = "resolved_at_ms")]
-pub resolved_at: Option<Timestamp>,
+    pub resolved_at: Option<Timestamp>,
 }
 
 /// One incident in a group notification.
@@ -313,11 +317,11 @@ pub struct NoticeMember {
     pub name: String,
     /// A short description of the failure, such as `answers 500`.
     #[serde(rename = "seen")]
-pub error: Option<String>,
+    pub error: Option<String>,
     #[serde(rename = "started_at_ms")]
-pub started_at: Timestamp,
+    pub started_at: Timestamp,
     #[serde(rename = "resolved_at_ms")]
-pub resolved_at: Option<Timestamp>,
+    pub resolved_at: Option<Timestamp>,
     /// Whether the monitor was deleted or disabled while failing.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_stopped: bool,
@@ -327,7 +331,7 @@ pub resolved_at: Option<Timestamp>,
     /// doesn't delay the channel's recovery notification.
     #[serde(default, skip_serializing_if = "is_default")]
     #[serde(rename = "is_context")]
-pub is_context_only: bool,
+    pub is_context_only: bool,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -92,7 +92,10 @@ impl HttpRequest {
 
     /// Adds basic authentication.
     pub fn with_basic_auth(self, username: &str, password: &str) -> Self {
-        self.with_authorization(format!("Basic {}", STANDARD.encode(format!("{username}:{password}"))))
+        self.with_authorization(format!(
+            "Basic {}",
+            STANDARD.encode(format!("{username}:{password}"))
+        ))
     }
 
     pub fn with_authorization(mut self, authorization: String) -> Self {

@@ -33,7 +33,11 @@ pub struct RecentMessages {
 pub fn send_time(recent: RecentMessages, batch_size: usize, now: Timestamp) -> Timestamp {
     match recent.digest_due_at.filter(|until| *until > now) {
         Some(until) => until,
-        None if recent.messages < MAX_IMMEDIATE_MESSAGES && batch_size <= MAX_IMMEDIATE_MESSAGES => now,
+        None if recent.messages < MAX_IMMEDIATE_MESSAGES
+            && batch_size <= MAX_IMMEDIATE_MESSAGES =>
+        {
+            now
+        }
         None => now.saturating_add(DIGEST_DELAY),
     }
 }
@@ -78,12 +82,17 @@ mod tests {
             |notices: &[Notice]| build_digest(notices).and_then(|notice| notice.digest?.severity);
         let outage = make_notice(1, NoticeKind::Opened, "critical");
         let recovery = make_notice(1, NoticeKind::Resolved, "critical");
-        let (warning, other_recovery) =
-            (make_notice(2, NoticeKind::Opened, "warning"), make_notice(3, NoticeKind::Resolved, "warning"));
+        let (warning, other_recovery) = (
+            make_notice(2, NoticeKind::Opened, "warning"),
+            make_notice(3, NoticeKind::Resolved, "warning"),
+        );
 
         let mixed = [outage.clone(), warning.clone(), other_recovery];
         assert_eq!(severity(&mixed).as_deref(), Some("critical"));
-        assert_eq!(severity(&[outage.clone(), warning, recovery.clone()]).as_deref(), Some("warning"));
+        assert_eq!(
+            severity(&[outage.clone(), warning, recovery.clone()]).as_deref(),
+            Some("warning")
+        );
         assert_eq!(severity(&[outage, recovery]), None);
     }
 
@@ -94,10 +103,10 @@ mod tests {
         for now in (0..70_000).step_by(10_000) {
             let at = send_time(recent, 1, ts(now));
             if at == ts(now) {
-recent.messages += 1;
-} else {
-recent.digest_due_at = Some(at);
-}
+                recent.messages += 1;
+            } else {
+                recent.digest_due_at = Some(at);
+            }
             times.push(at);
         }
         assert_eq!(

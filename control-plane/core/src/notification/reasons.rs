@@ -110,7 +110,11 @@ fn explain_check_reason(reason: Reason) -> &'static str {
 /// Describes a failed check briefly enough for a headline, such as `connection refused`.
 ///
 /// `message` is only parsed if there are no `failure` details.
-pub fn summarise_failure(reason: &str, message: Option<&str>, failure: Option<&FailureDetails>) -> String {
+pub fn summarise_failure(
+    reason: &str,
+    message: Option<&str>,
+    failure: Option<&FailureDetails>,
+) -> String {
     if let Some(message) = message.filter(|_| reason == FAILURE_RATE) {
         return message.to_owned();
     }

@@ -23,7 +23,8 @@ pub const MAX_RECURRENCE_GAP: TimeDelta = TimeDelta::from_days(36);
 static TIME_ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
 
 /// The validation error for an unknown time zone.
-pub(super) const INVALID_TIME_ZONE_MESSAGE: &str = "must be the name of a time zone, such as Europe/Berlin";
+pub(super) const INVALID_TIME_ZONE_MESSAGE: &str =
+    "must be the name of a time zone, such as Europe/Berlin";
 
 /// Looks up a time zone by name, ignoring case.
 pub(crate) fn find_time_zone(name: &str) -> Option<TimeZone> {
@@ -74,7 +75,7 @@ impl Day {
 pub struct Recurrence {
     /// The weekdays on which the window starts. An empty list means every day.
     #[serde(rename = "on")]
-pub weekdays: Vec<Day>,
+    pub weekdays: Vec<Day>,
     /// The days of the month on which the window starts, as an alternative to `weekdays`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub monthly: Vec<MonthDay>,
@@ -133,24 +134,30 @@ impl Recurrence {
     ///
     /// If a clock change shifts that occurrence, returns `requested` instead, because the stored
     /// range sets the local time of all later occurrences.
-    pub fn first_occurrence(&self, requested: &Range<Timestamp>, now: Timestamp) -> Option<Range<Timestamp>> {
+    pub fn first_occurrence(
+        &self,
+        requested: &Range<Timestamp>,
+        now: Timestamp,
+    ) -> Option<Range<Timestamp>> {
         let from = now.max(requested.start);
         let zone = find_time_zone(&self.time_zone)?;
         let endless = Self { until: NEVER, ..self.clone() };
-        let first = endless.occurrences(requested, &(from..from + MAX_RECURRENCE_GAP)).into_iter().next();
+        let first =
+            endless.occurrences(requested, &(from..from + MAX_RECURRENCE_GAP)).into_iter().next();
         let first = first.filter(|first| first.start < self.until)?;
 
         let local_time = |at: Timestamp| {
             Some(zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?).time())
         };
-        let is_shifted =
-            local_time(first.start) != local_time(requested.start) || local_time(first.end) != local_time(requested.end);
+        let is_shifted = local_time(first.start) != local_time(requested.start)
+            || local_time(first.end) != local_time(requested.end);
         Some(if is_shifted { requested.clone() } else { first })
     }
 
     fn starts_on(&self, day: Date) -> bool {
         (self.weekdays.is_empty() || self.weekdays.contains(&Day::from_date(day)))
-            && (self.monthly.is_empty() || self.monthly.iter().any(|month_day| month_day.matches(day)))
+            && (self.monthly.is_empty()
+                || self.monthly.iter().any(|month_day| month_day.matches(day)))
     }
 
     /// Computes the occurrences, or returns `None` for a schedule that [`Self::validate`] rejects.
@@ -218,8 +225,10 @@ mod tests {
     #[test]
     fn keeps_local_time_across_dst_change() {
         let first = parse_time("2026-10-18T02:00:00Z")..parse_time("2026-10-18T04:00:00Z");
-        let occurrences =
-            sundays().occurrences(&first, &(parse_time("2026-10-01T00:00:00Z")..parse_time("2026-11-02T00:00:00Z")));
+        let occurrences = sundays().occurrences(
+            &first,
+            &(parse_time("2026-10-01T00:00:00Z")..parse_time("2026-11-02T00:00:00Z")),
+        );
         let starts: Vec<String> = occurrences
             .iter()
             .map(|time| {
@@ -239,8 +248,11 @@ mod tests {
     #[test]
     fn includes_ongoing_occurrence_and_truncates_last() {
         let first = parse_time("2026-06-05T20:00:00Z")..parse_time("2026-06-08T04:00:00Z");
-        let weekends =
-            Recurrence { weekdays: vec![Day::Friday], until: parse_time("2026-06-13T00:00:00Z"), ..sundays() };
+        let weekends = Recurrence {
+            weekdays: vec![Day::Friday],
+            until: parse_time("2026-06-13T00:00:00Z"),
+            ..sundays()
+        };
         let now = parse_time("2026-06-07T12:00:00Z");
         assert_eq!(weekends.occurrences(&first, &(now..now + ms(1))), std::slice::from_ref(&first));
         let later = weekends.occurrences(&first, &(parse_time("2026-06-09T00:00:00Z")..NEVER));
@@ -252,7 +264,8 @@ mod tests {
     fn invalid_schedule_reports_each_field() {
         let first = ts(0)..ts(0) + MAX_OCCURRENCE_DURATION + ms(1);
         let invalid = Recurrence { time_zone: "Berlin".into(), until: ts(0), ..sundays() };
-        let fields: Vec<String> = invalid.validate(&first).into_iter().map(|error| error.field).collect();
+        let fields: Vec<String> =
+            invalid.validate(&first).into_iter().map(|error| error.field).collect();
         assert_eq!(fields, ["repeats.time_zone", "ends_at", "repeats.until"]);
         assert!(invalid.occurrences(&first, &(ts(0)..NEVER)).is_empty());
     }

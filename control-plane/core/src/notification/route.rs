@@ -127,7 +127,8 @@ impl RouteMatcher {
             scopes => {
                 // Treat a failure as `regional` if it only misses the quorum because some regions
                 // have no data.
-                let counts_as_regional = incident.is_unconfirmed() && scopes.contains(&Scope::Regional);
+                let counts_as_regional =
+                    incident.is_unconfirmed() && scopes.contains(&Scope::Regional);
                 scopes.contains(&incident.scope) || counts_as_regional
             }
         };
@@ -167,7 +168,11 @@ impl Route {
     /// Returns when the route's current active period started, or `None` if `now` is outside its
     /// hours.
     pub fn active_since(&self, now: Timestamp) -> Option<Timestamp> {
-        if self.hours.is_empty() { Some(Timestamp::MIN) } else { hours::active_since(&self.hours, now) }
+        if self.hours.is_empty() {
+            Some(Timestamp::MIN)
+        } else {
+            hours::active_since(&self.hours, now)
+        }
     }
 
     /// Returns the next time after `now` at which the route may become active or inactive.
@@ -195,14 +200,19 @@ pub(crate) fn validate_channel_names(names: &[String], field: &str) -> Vec<Field
     }
 
     let invalid = names.iter().enumerate().filter(|(_, name)| !is_slug(name));
-    let mut problems =
-        invalid.map(|(index, _)| FieldProblem::new(format!("{field}[{index}]"), NAME_RULE)).collect();
+    let mut problems = invalid
+        .map(|(index, _)| FieldProblem::new(format!("{field}[{index}]"), NAME_RULE))
+        .collect();
     report_duplicates(names, field, &mut problems);
     problems
 }
 
 /// Adds an error to `problems` for each duplicate in `list`.
-pub(super) fn report_duplicates<T: PartialEq>(list: &[T], field: &str, problems: &mut Vec<FieldProblem>) {
+pub(super) fn report_duplicates<T: PartialEq>(
+    list: &[T],
+    field: &str,
+    problems: &mut Vec<FieldProblem>,
+) {
     for (index, item) in list.iter().enumerate() {
         if list[..index].contains(item) {
             problems.push(FieldProblem::new(format!("{field}[{index}]"), "must not repeat"));
@@ -211,7 +221,10 @@ pub(super) fn report_duplicates<T: PartialEq>(list: &[T], field: &str, problems:
 }
 
 /// Returns the routes that match `incident`, preserving their order.
-pub fn matching_routes<'a>(routes: impl IntoIterator<Item = &'a Route>, incident: &IncidentAttributes) -> Vec<&'a Route> {
+pub fn matching_routes<'a>(
+    routes: impl IntoIterator<Item = &'a Route>,
+    incident: &IncidentAttributes,
+) -> Vec<&'a Route> {
     routes.into_iter().filter(|route| route.matcher.mismatches(incident).is_empty()).collect()
 }
 
@@ -225,7 +238,7 @@ pub enum Recipients {
     Defaults,
     Nobody {
         #[serde(rename = "why")]
-reason: String,
+        reason: String,
     },
 }
 

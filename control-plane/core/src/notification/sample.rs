@@ -1,11 +1,11 @@
 //! A sample incident, used to preview notifications and validate templates.
 
 use super::{
-    ChannelConfig, DeliveryContext, Content, Link, Notice, NoticeKind, NoticeRegion, NoticeSubject,
+    ChannelConfig, Content, DeliveryContext, Link, Notice, NoticeKind, NoticeRegion, NoticeSubject,
     OutgoingMessage, Payload, Templates, compose,
 };
 use crate::ids::{DeliveryId, IncidentId};
-use crate::recovery::{StoredResolution, EndKind};
+use crate::recovery::{EndKind, StoredResolution};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::Observed;
 use serde_json::Value;
@@ -30,7 +30,8 @@ pub fn build_previews(
 ) -> Vec<Preview> {
     let events = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
     let preview = |event| {
-        let mut outgoing = OutgoingMessage { channel_name: name.to_owned(), ..sample_message(event, now) };
+        let mut outgoing =
+            OutgoingMessage { channel_name: name.to_owned(), ..sample_message(event, now) };
         templates.apply(&mut outgoing);
         let body = match config.payload(&outgoing) {
             Payload::Http(request) => serde_json::from_str(&request.body).ok(),
@@ -81,10 +82,10 @@ pub(super) fn sample_notice(kind: NoticeKind, now: Timestamp) -> Notice {
         }
     };
     let summary = if is_resolved {
-"checkout-api is up again after 1m 30s".to_owned()
-} else {
-format!("checkout-api is down in {failing} of 3 regions")
-};
+        "checkout-api is up again after 1m 30s".to_owned()
+    } else {
+        format!("checkout-api is down in {failing} of 3 regions")
+    };
 
     Notice {
         kind,
@@ -106,7 +107,8 @@ format!("checkout-api is down in {failing} of 3 regions")
         started_at: now.saturating_sub(TimeDelta::from_secs(90)),
         opened_at: now.saturating_sub(TimeDelta::from_secs(85)),
         resolved_at: is_resolved.then_some(now),
-        end: is_resolved.then(|| StoredResolution { kind: EndKind::Recovered, reason: None }.into()),
+        end: is_resolved
+            .then(|| StoredResolution { kind: EndKind::Recovered, reason: None }.into()),
         recovered_at: None,
         title: None,
         runbook: Some("https://wiki.example.com/checkout".to_owned()),

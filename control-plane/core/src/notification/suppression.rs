@@ -5,7 +5,9 @@
 //! its resolution too.
 
 use super::labels::{self, ANY, Labels};
-use super::limits::{MAX_SUPPRESSION_DURATION, MAX_SUPPRESSION_MONITORS, MAX_SUPPRESSION_TEXT_CHARS};
+use super::limits::{
+    MAX_SUPPRESSION_DURATION, MAX_SUPPRESSION_MONITORS, MAX_SUPPRESSION_TEXT_CHARS,
+};
 use super::route::{IncidentAttributes, report_duplicates};
 use crate::ids::{IncidentId, SuppressionId};
 use crate::subject::SubjectKind;
@@ -90,7 +92,9 @@ impl Suppression {
         };
 
         let mut problems: Vec<FieldProblem> =
-            validate_single_line(field, &self.text, MAX_SUPPRESSION_TEXT_CHARS).into_iter().collect();
+            validate_single_line(field, &self.text, MAX_SUPPRESSION_TEXT_CHARS)
+                .into_iter()
+                .collect();
         self.matchers.validate(&mut problems);
         if self.matchers.is_empty() && self.incident_id.is_none() {
             let message = "must name a label or a monitor; the monitor `*` is every monitor";
@@ -170,9 +174,12 @@ pub fn incident_suppression(
     ids: &[IncidentId],
     now: Timestamp,
 ) -> Option<ActiveSuppression> {
-    let active = suppressions.iter().filter(|suppression| suppression.starts_at <= now && now < suppression.ends_at);
+    let active = suppressions
+        .iter()
+        .filter(|suppression| suppression.starts_at <= now && now < suppression.ends_at);
     let matching = active.filter(|suppression| {
-        suppression.incident_id.is_some_and(|id| ids.contains(&id)) || suppression.matchers.matches_incident(incident)
+        suppression.incident_id.is_some_and(|id| ids.contains(&id))
+            || suppression.matchers.matches_incident(incident)
     });
 
     // `max` compares every field, so the result doesn't depend on the order of `suppressions`.

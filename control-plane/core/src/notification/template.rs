@@ -7,7 +7,7 @@
 use super::channels::{format_lists, format_summary, webhook_data};
 use super::headline::{describe_extent, format_downtime};
 use super::limits::MAX_TEMPLATE_CHARS;
-use super::message::{sanitise_line, outage_span};
+use super::message::{outage_span, sanitise_line};
 use super::{Content, Notice, NoticeKind, OutgoingMessage, sample};
 use crate::time::Timestamp;
 use crate::time_text::format_utc;
@@ -99,7 +99,8 @@ pub(super) fn placeholder_values(outgoing: &OutgoingMessage) -> Value {
     values["lasted"] = json!(format_downtime(&notice));
     values["where"] = json!(describe_extent(&notice));
     values["failing"] = json!(failing_region_names(&notice));
-    values["details"] = json!([format_summary(message), format_lists(message)].join("\n\n").trim_end());
+    values["details"] =
+        json!([format_summary(message), format_lists(message)].join("\n\n").trim_end());
     values
 }
 
@@ -151,7 +152,8 @@ fn map_strings(json: Value, transform: &mut dyn FnMut(&str) -> Value) -> Value {
 }
 
 fn render_value(template: &str, values: &Value) -> Result<Value, String> {
-    let sole_placeholder = template.trim().strip_prefix("{{").and_then(|rest| rest.strip_suffix("}}"));
+    let sole_placeholder =
+        template.trim().strip_prefix("{{").and_then(|rest| rest.strip_suffix("}}"));
     match sole_placeholder.filter(|name| !name.contains("{{")) {
         Some(name) => lookup_placeholder(name, values).cloned(),
         None => render_text(template, values).map(Value::String),
@@ -171,7 +173,9 @@ fn render_text(template: &str, values: &Value) -> Result<String, String> {
             // `details` is built from lines that are already sanitised, so keep its line breaks.
             Value::String(value) if name.trim() == "details" => text.push_str(value),
             Value::String(value) => text.push_str(&sanitise_line(value)),
-            list @ (Value::Array(_) | Value::Object(_)) => text.push_str(&sanitise_line(&list.to_string())),
+            list @ (Value::Array(_) | Value::Object(_)) => {
+                text.push_str(&sanitise_line(&list.to_string()))
+            }
             value => text.push_str(&value.to_string()),
         }
         rest = after;
@@ -256,8 +260,13 @@ mod tests {
 
     #[test]
     fn invalid_templates_are_rejected() {
-        let validate_title = |text: &str| Templates { title: Some(text.into()), text: None }.validate();
-        assert!(validate_title("{{monitor}}")[0].rule.contains("known are"), "{:?}", validate_title("{{monitor}}"));
+        let validate_title =
+            |text: &str| Templates { title: Some(text.into()), text: None }.validate();
+        assert!(
+            validate_title("{{monitor}}")[0].rule.contains("known are"),
+            "{:?}",
+            validate_title("{{monitor}}")
+        );
         assert_eq!(validate_title("{{headline")[0].field, "templates.title");
         assert!(validate_json_template("{\"a\": \"{{headline}}\"").is_some());
         assert!(validate_json_template("{\"a\": [\"{{nothing}}\"]}").is_some());

@@ -45,7 +45,8 @@ impl Budget {
         let time = timeline.time_spent(window.start..window.end.min(now));
         Self {
             time,
-            allowed_ms: target.allowed_downtime(time.known_time() + (window.end - now).max(TimeDelta::ZERO)),
+            allowed_ms: target
+                .allowed_downtime(time.known_time() + (window.end - now).max(TimeDelta::ZERO)),
         }
     }
 
@@ -77,9 +78,13 @@ impl Budget {
 
     /// Returns the remaining fraction of the budget at evenly spaced times across `range`,
     /// including both ends.
-    pub fn burn_down_curve(&self, timeline: &Timeline, range: &Range<Timestamp>) -> Vec<Option<f64>> {
-        let sample_times =
-            (0..=CURVE_STEPS).map(|step| range.start + (range.end - range.start) * step / CURVE_STEPS);
+    pub fn burn_down_curve(
+        &self,
+        timeline: &Timeline,
+        range: &Range<Timestamp>,
+    ) -> Vec<Option<f64>> {
+        let sample_times = (0..=CURVE_STEPS)
+            .map(|step| range.start + (range.end - range.start) * step / CURVE_STEPS);
         sample_times
             .map(|at| {
                 self.remaining_after(

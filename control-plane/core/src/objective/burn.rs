@@ -84,7 +84,8 @@ pub struct BurnAlert {
 
 impl RecentHistory {
     pub(super) fn merge_worst<'a>(parts: &(impl Iterator<Item = &'a Self> + Clone)) -> Self {
-        let worst = |select: fn(&Self) -> &Timeline| Timeline::merge_worst(parts.clone().map(select));
+        let worst =
+            |select: fn(&Self) -> &Timeline| Timeline::merge_worst(parts.clone().map(select));
         Self {
             timeline: worst(|part| &part.timeline),
             unnotified: worst(|part| &part.unnotified),
@@ -107,13 +108,16 @@ impl RecentHistory {
             let include_notified = has_repeated_outages && rule.severity == Severity::Warning;
             let timeline = if include_notified { &self.timeline } else { &self.unnotified };
 
-            let mut slow_spans = timeline.spans(window.clone()).filter(|span| span.1 == State::Degraded);
+            let mut slow_spans =
+                timeline.spans(window.clone()).filter(|span| span.1 == State::Degraded);
             let timeline = &match slow_spans.nth(MIN_ISOLATED_SLOW_CHECKS - 1) {
                 Some(_) => timeline.replace_state(State::Degraded, State::Down),
                 None => timeline.clone(),
             };
 
-            let excessive_rate = |window_len| burn_rate(timeline, target, window_len, now).filter(|value| *value > rule.threshold);
+            let excessive_rate = |window_len| {
+                burn_rate(timeline, target, window_len, now).filter(|value| *value > rule.threshold)
+            };
             let rate = excessive_rate(rule.short_window()).and(excessive_rate(rule.window))?;
             let since = timeline.outages(window.clone()).next()?.start;
             Some(BurnAlert { rule, rate, downtime: timeline.time_spent(window).down, since })

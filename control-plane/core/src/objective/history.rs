@@ -52,12 +52,16 @@ impl ObjectiveHistory {
         }
         history.verdicts = to_slo_timeline(&history.verdicts, slow.as_ref());
 
-        let notified = incidents.iter().filter(|incident| incident.is_notified).map(|incident| incident.time.clone());
+        let notified = incidents
+            .iter()
+            .filter(|incident| incident.is_notified)
+            .map(|incident| incident.time.clone());
         let notified = Vec::from_iter(notified);
 
         // Manually corrected periods shouldn't alert. Mark them as `Unknown`, so that the other
         // monitors decide the state.
-        let corrections = Vec::from_iter(history.corrections.iter().map(|correction| correction.time.clone()));
+        let corrections =
+            Vec::from_iter(history.corrections.iter().map(|correction| correction.time.clone()));
         let record = history.verdicts.overlay(&corrections, State::Unknown).restrict_to(&selected);
         let excluding = |hidden: &[Range<Timestamp>]| {
             let timeline = record.overlay(hidden, State::Unknown);
@@ -78,13 +82,19 @@ impl ObjectiveHistory {
             State::Up | State::Degraded | State::Down
         );
         let [corrected, measured] = [history.corrected_timeline(), history.measured_timeline()]
-            .map(|timeline| timeline.replace_state(State::Degraded, State::Down).restrict_to(&selected));
+            .map(|timeline| {
+                timeline.replace_state(State::Degraded, State::Down).restrict_to(&selected)
+            });
 
         Self {
             corrected,
             measured,
             failing_monitor_removed_at: removed_while_failing_at(&record, end),
-            unsuppressed: excluding(if recent.has_consumed_budget(end) { &[] } else { &history.maintenance }),
+            unsuppressed: excluding(if recent.has_consumed_budget(end) {
+                &[]
+            } else {
+                &history.maintenance
+            }),
             recent,
             has_open_outage: is_selected
                 && !contains_end(&suppressed)
@@ -107,7 +117,10 @@ impl ObjectiveHistory {
             recent: RecentHistory::merge_worst(&parts.iter().map(|part| &part.recent)),
             unsuppressed: RecentHistory::merge_worst(&parts.iter().map(|part| &part.unsuppressed)),
             has_open_outage: parts.iter().any(|part| part.has_open_outage),
-            failing_monitor_removed_at: parts.iter().filter_map(|part| part.failing_monitor_removed_at).max(),
+            failing_monitor_removed_at: parts
+                .iter()
+                .filter_map(|part| part.failing_monitor_removed_at)
+                .max(),
             monitor_count: parts.iter().map(|part| part.monitor_count).sum(),
             monitors_without_data: parts.iter().map(|part| part.monitors_without_data).sum(),
         }

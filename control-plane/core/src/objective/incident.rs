@@ -4,7 +4,7 @@ use super::burn::BurnAlert;
 use super::{Budget, ObjectiveHistory, ObjectiveSpec};
 use crate::correlation::Verdict;
 use crate::ids::ChannelId;
-use crate::incident::{Resolution, Condition, Details, Failure, OpenIncident};
+use crate::incident::{Condition, Details, Failure, OpenIncident, Resolution};
 use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
@@ -26,13 +26,15 @@ pub fn condition(
 ) -> Condition {
     let resolution = |outcome: &str| build_resolution(&spec.name, open, outcome);
     if !spec.alerts {
-        return resolution("has its alerts turned off").resolve_without_recovery(ClosureReason::RuleDisabled);
+        return resolution("has its alerts turned off")
+            .resolve_without_recovery(ClosureReason::RuleDisabled);
     }
     if history.has_open_outage {
         return Condition::Unchanged;
     }
     if history.recent.timeline.state_at(now - TimeDelta::MILLISECOND) == State::Unchecked {
-        return resolution("has no monitor that is checked").resolve_without_recovery(ClosureReason::Unobserved);
+        return resolution("has no monitor that is checked")
+            .resolve_without_recovery(ClosureReason::Unobserved);
     }
 
     if let Some(alert) = history.recent.find_alert(spec.target, now) {
@@ -41,10 +43,16 @@ pub fn condition(
         return failure.into();
     }
 
-    let Some(open) = open.filter(|_| history.unsuppressed.find_alert(spec.target, now).is_none()) else {
+    let Some(open) = open.filter(|_| history.unsuppressed.find_alert(spec.target, now).is_none())
+    else {
         return Condition::Unchanged;
     };
-    if open.details.definition.as_ref().is_some_and(|previous| *previous != serialise_definition(spec)) {
+    if open
+        .details
+        .definition
+        .as_ref()
+        .is_some_and(|previous| *previous != serialise_definition(spec))
+    {
         let outcome = "was changed, and its new definition causes no alert";
         return resolution(outcome).resolve_without_recovery(ClosureReason::SubjectChanged);
     }
@@ -53,11 +61,18 @@ pub fn condition(
             .resolve_without_recovery(ClosureReason::Unobserved);
     }
 
-    let healthy_at = (history.unsuppressed.timeline.state_at(now - TimeDelta::MILLISECOND) == State::Up)
+    let healthy_at = (history.unsuppressed.timeline.state_at(now - TimeDelta::MILLISECOND)
+        == State::Up)
         .then_some(now - TimeDelta::MILLISECOND);
-    resolution(&format!("has stopped using its error budget too fast. {}", describe_remaining_budget(budget))).resolve_if_recovered(
-        Proof::from_observation(healthy_at.map(Observation::HealthyObjective), open.started_at, now),
-    )
+    resolution(&format!(
+        "has stopped using its error budget too fast. {}",
+        describe_remaining_budget(budget)
+    ))
+    .resolve_if_recovered(Proof::from_observation(
+        healthy_at.map(Observation::HealthyObjective),
+        open.started_at,
+        now,
+    ))
 }
 
 /// Returns the condition for an SLO that has been deleted.
@@ -83,7 +98,8 @@ fn serialise_definition(spec: &ObjectiveSpec) -> String {
 }
 
 fn summary(spec: &ObjectiveSpec, budget: &Budget, alert: &BurnAlert) -> String {
-    let violation = spec.latency.map_or("down".to_owned(), |latency| format!("slower than {latency} or down"));
+    let violation =
+        spec.latency.map_or("down".to_owned(), |latency| format!("slower than {latency} or down"));
     format!(
         "{} was {violation} for {} of the last {}, which is {:.1} times what its objective of {}% allows. {}",
         spec.title.as_ref().unwrap_or(&spec.name),

@@ -11,8 +11,8 @@
 
 mod budget;
 pub mod burn;
-pub mod incident;
 mod history;
+pub mod incident;
 pub mod slow;
 mod target;
 mod window;
@@ -101,11 +101,14 @@ impl ObjectiveSpec {
     pub fn validate(&self) -> Vec<FieldProblem> {
         let mut problems = self.selection().validate_non_empty();
         problems.extend((!is_slug(&self.name)).then(|| FieldProblem::new("name", NAME_RULE)));
-        problems.extend(self.title.iter().filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)));
+        problems.extend(
+            self.title
+                .iter()
+                .filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)),
+        );
         problems.extend(self.time_zone.as_deref().and_then(validate_time_zone));
         if self.latency.is_some_and(|latency| latency.0.is_zero() || latency > MAX_LATENCY) {
-            problems
-                .push(FieldProblem::new("latency", format!("must be 1ms to {MAX_LATENCY}")));
+            problems.push(FieldProblem::new("latency", format!("must be 1ms to {MAX_LATENCY}")));
         }
         if !self.notify.is_empty() {
             problems.extend(validate_channel_names(&self.notify, "notify"));

@@ -31,7 +31,12 @@ pub struct SlowPolicy {
 impl SlowPolicy {
     pub fn from_spec(spec: &MonitorSpec, since: Timestamp) -> Self {
         let interval = TimeDelta::from_std(spec.interval.0);
-        Self { since, interval, thresholds: Thresholds::from_spec(spec), quorum: spec.policy.quorum }
+        Self {
+            since,
+            interval,
+            thresholds: Thresholds::from_spec(spec),
+            quorum: spec.policy.quorum,
+        }
     }
 
     /// Returns how many slow checks make a streak. This is at least two, even if a single failure
@@ -56,8 +61,9 @@ impl SlowRule {
 
     /// Returns how far before or after a point in time a check can affect the state at that time.
     pub fn margin(&self) -> TimeDelta {
-        let margin =
-            |policy: &SlowPolicy| policy.thresholds.stale_after.saturating_mul(policy.min_streak_len() as i64);
+        let margin = |policy: &SlowPolicy| {
+            policy.thresholds.stale_after.saturating_mul(policy.min_streak_len() as i64)
+        };
         self.policies.iter().map(margin).max().unwrap_or(TimeDelta::ZERO).min(MAX_MARGIN)
     }
 
@@ -70,8 +76,10 @@ impl SlowRule {
         let is_fresh = |check: &Timing, at: Timestamp| {
             at - check.due_at <= self.policy_at(check.due_at).thresholds.stale_after
         };
-        let is_slow = |check: &&Timing| check.duration.is_some_and(|duration| duration > self.limit);
-        let is_fast = |check: &Timing| check.duration.is_some_and(|duration| duration <= self.limit);
+        let is_slow =
+            |check: &&Timing| check.duration.is_some_and(|duration| duration > self.limit);
+        let is_fast =
+            |check: &Timing| check.duration.is_some_and(|duration| duration <= self.limit);
 
         let mut changes = Vec::new();
         for run in checks.chunk_by(|check, next| is_fresh(check, next.due_at)) {
@@ -99,12 +107,13 @@ impl SlowRule {
 
     /// Combines the regions' timelines into the monitor's timeline for `range`.
     pub fn monitor_timeline(&self, regions: Vec<Timeline>, range: &Range<Timestamp>) -> Timeline {
-        let block_indices = range.start.div_euclid(BLOCK)
-            ..=(range.end - TimeDelta::MILLISECOND).div_euclid(BLOCK);
+        let block_indices =
+            range.start.div_euclid(BLOCK)..=(range.end - TimeDelta::MILLISECOND).div_euclid(BLOCK);
         let blocks = block_indices
             .map(|index| Timestamp::UNIX_EPOCH + index * BLOCK)
             .map(|start| intersection(&(start..start + BLOCK), range));
-        let isolated = Vec::from_iter(blocks.flat_map(|block| self.isolated_slow_periods(&regions, block)));
+        let isolated =
+            Vec::from_iter(blocks.flat_map(|block| self.isolated_slow_periods(&regions, block)));
         let isolated = Timeline::from_ranges(&isolated, State::Degraded);
         self.quorum_streaks(regions).zip_with(&isolated, |state, isolated_state| match state {
             State::Up => state.max(isolated_state),
@@ -116,9 +125,14 @@ impl SlowRule {
     ///
     /// These rarely overlap across a quorum of regions. Instead, the regions are ranked slowest
     /// first, and the region that completes the quorum is used.
-    fn isolated_slow_periods(&self, regions: &[Timeline], block: Range<Timestamp>) -> Vec<Range<Timestamp>> {
+    fn isolated_slow_periods(
+        &self,
+        regions: &[Timeline],
+        block: Range<Timestamp>,
+    ) -> Vec<Range<Timestamp>> {
         let times = regions.iter().map(|region| (region, region.time_spent(block.clone())));
-        let mut voters = Vec::from_iter(times.filter(|(_, time)| time.known_time() > TimeDelta::ZERO));
+        let mut voters =
+            Vec::from_iter(times.filter(|(_, time)| time.known_time() > TimeDelta::ZERO));
         voters.sort_by_key(|(_, time)| Reverse(time.down + time.degraded));
 
         let policy = self.policy_at(block.end - TimeDelta::MILLISECOND);
@@ -133,7 +147,11 @@ impl SlowRule {
             }
             _ => *state == State::Degraded,
         };
-        region.spans(block.clone()).filter(is_isolated).map(|entry| intersection(&entry.0, &block)).collect()
+        region
+            .spans(block.clone())
+            .filter(is_isolated)
+            .map(|entry| intersection(&entry.0, &block))
+            .collect()
     }
 
     /// Returns the periods in which a quorum of the regions with data had a streak of slow checks.

@@ -31,7 +31,8 @@ impl Target {
 
     fn from_percent(percent: f64) -> Result<Self, InvalidTarget> {
         let millionths = (percent * 1e4).round();
-        let is_valid = (percent * 1e4 - millionths).abs() < 1e-6 && percent > 1.0 && millionths < 1e6;
+        let is_valid =
+            (percent * 1e4 - millionths).abs() < 1e-6 && percent > 1.0 && millionths < 1e6;
         is_valid.then_some(Self(millionths as i64)).ok_or(InvalidTarget)
     }
 
@@ -44,7 +45,8 @@ impl std::str::FromStr for Target {
     type Err = InvalidTarget;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let parse_number = |text: &str| text.trim().replace(',', ".").parse().map_err(|_| InvalidTarget);
+        let parse_number =
+            |text: &str| text.trim().replace(',', ".").parse().map_err(|_| InvalidTarget);
         match text.trim().strip_suffix('%') {
             Some(percent) => Self::from_percent(parse_number(percent)?),
             None => Self::from_fraction_or_percent(parse_number(text)?),

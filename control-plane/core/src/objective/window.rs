@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use std::ops::{Range, RangeInclusive};
 
 const SECS_PER_DAY: u64 = 86_400;
-const ALLOWED_LENGTHS: RangeInclusive<Span> = Span::from_secs(3_600)..=Span::from_secs(366 * SECS_PER_DAY);
+const ALLOWED_LENGTHS: RangeInclusive<Span> =
+    Span::from_secs(3_600)..=Span::from_secs(366 * SECS_PER_DAY);
 
 /// An SLO's evaluation window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

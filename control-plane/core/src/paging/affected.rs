@@ -28,7 +28,8 @@ impl AffectedMonitors {
     ) -> Self {
         let mut affected = Self::default();
         let matches_region = |name: &String| name == "*" || name == region;
-        for (spec, verdict) in monitors.filter(|(spec, _)| spec.regions.iter().any(matches_region)) {
+        for (spec, verdict) in monitors.filter(|(spec, _)| spec.regions.iter().any(matches_region))
+        {
             affected.all_channels.extend(spec.notify.iter().cloned());
             if verdict != Verdict::Unknown {
                 continue;

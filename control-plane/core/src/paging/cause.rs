@@ -111,7 +111,10 @@ impl Cause {
                 format!("{} need a new one soon", self.describe_members(member_count))
             }
             CauseKind::TokenServer => {
-                format!("{} cannot be checked, because it gives no token", self.describe_members(member_count))
+                format!(
+                    "{} cannot be checked, because it gives no token",
+                    self.describe_members(member_count)
+                )
             }
             CauseKind::Upgrade => format!("{member_count} monitors are {}", self.value),
             CauseKind::Region if !self.value.contains(',') => {
@@ -184,14 +187,18 @@ pub fn shared_causes(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, Timestam
     let mut starts_by_cause: BTreeMap<Cause, Vec<(Timestamp, TimeDelta)>> = BTreeMap::new();
     for candidate in candidates.iter().filter(|candidate| !candidate.resolved) {
         for cause in possible_causes(candidate).into_iter().filter(is_widely_shared) {
-            starts_by_cause.entry(cause).or_default().push((candidate.started_at, candidate.interval));
+            starts_by_cause
+                .entry(cause)
+                .or_default()
+                .push((candidate.started_at, candidate.interval));
         }
     }
 
     let summarise_latest = |(cause, mut starts): (Cause, Vec<(Timestamp, TimeDelta)>)| {
         starts.sort_unstable();
         let latest = *starts.last()?;
-        let mut concurrent = starts.iter().filter(|start| started_together(**start, latest)).peekable();
+        let mut concurrent =
+            starts.iter().filter(|start| started_together(**start, latest)).peekable();
         let started_at = concurrent.peek()?.0;
         let count = u32::try_from(concurrent.count()).unwrap_or(u32::MAX);
         (count > 1).then_some((cause, (count, started_at)))
@@ -277,10 +284,14 @@ fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) 
         (candidate.started_at, candidate.interval)
     };
     let runs = members.iter().enumerate().map(|(index, first)| {
-        let concurrent = members[index..].iter().filter(|member| started_together(start_and_interval(first), start_and_interval(member)));
+        let concurrent = members[index..].iter().filter(|member| {
+            started_together(start_and_interval(first), start_and_interval(member))
+        });
         concurrent.copied().collect::<Vec<_>>()
     });
-    runs.into_iter().find(|run| run.len() >= min_cluster_size(input, cause, run)).unwrap_or_default()
+    runs.into_iter()
+        .find(|run| run.len() >= min_cluster_size(input, cause, run))
+        .unwrap_or_default()
 }
 
 /// Returns the number of members needed to form a cluster for `cause`.
@@ -288,7 +299,8 @@ fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) 
 /// Two are enough if a single region checks them and has no other healthy monitor, because the
 /// region's own network must then be failing.
 fn min_cluster_size(input: &Input, cause: &Cause, members: &[usize]) -> usize {
-    let all_failing = input.population.get(cause).is_some_and(|total| *total as usize == members.len());
+    let all_failing =
+        input.population.get(cause).is_some_and(|total| *total as usize == members.len());
     let fails_everywhere = |position: &usize| input.candidates[*position].is_global();
     match cause.kind {
         CauseKind::Region if all_failing && members.iter().all(fails_everywhere) => 2,
@@ -300,7 +312,9 @@ fn min_cluster_size(input: &Input, cause: &Cause, members: &[usize]) -> usize {
 /// announced individually. They probably have different causes, so each gets its own notification.
 fn is_likely_coincidence(input: &Input, cause: &Cause, members: &[usize]) -> bool {
     let is_network_cause = matches!(cause.kind, CauseKind::Address | CauseKind::Network);
-    is_network_cause && members.len() == 2 && members.iter().any(|index| input.candidates[*index].paged)
+    is_network_cause
+        && members.len() == 2
+        && members.iter().any(|index| input.candidates[*index].paged)
 }
 
 /// Returns `true` if enough of the monitors that share `cause` are failing. A network or region

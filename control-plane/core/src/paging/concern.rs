@@ -10,7 +10,10 @@
 //! [`EvidenceSelector::select_for_member`]).
 
 use super::cause::{self, started_together};
-use super::{Candidate, Cause, DismissedIntents, PlannedGroup, GroupRef, Input, GroupJoin, Plan, PlannedAnnouncement, SuppressedIntents};
+use super::{
+    Candidate, Cause, DismissedIntents, GroupJoin, GroupRef, Input, Plan, PlannedAnnouncement,
+    PlannedGroup, SuppressedIntents,
+};
 use crate::ids::IncidentId;
 use crate::time::Timestamp;
 use crate::words::words;
@@ -91,11 +94,15 @@ impl<'a> EvidenceSelector<'a> {
         }
 
         let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-        candidates().for_each(|(position, candidate)| by_name.entry(&candidate.name).or_default().push(position));
+        candidates().for_each(|(position, candidate)| {
+            by_name.entry(&candidate.name).or_default().push(position)
+        });
 
         Self {
             input,
-            by_incident: candidates().map(|(position, candidate)| (candidate.incident_id, position)).collect(),
+            by_incident: candidates()
+                .map(|(position, candidate)| (candidate.incident_id, position))
+                .collect(),
             by_name,
             by_cause,
             children,
@@ -104,14 +111,23 @@ impl<'a> EvidenceSelector<'a> {
 
     /// Returns the input relevant to an incident, truncated to `limit` candidates, and the number
     /// of related candidates omitted.
-    pub fn select(&self, incident_id: IncidentId, scope: EvidenceScope, limit: usize) -> (Input, usize) {
+    pub fn select(
+        &self,
+        incident_id: IncidentId,
+        scope: EvidenceScope,
+        limit: usize,
+    ) -> (Input, usize) {
         let related = self.find_related(incident_id, scope);
         let omitted = related.len().saturating_sub(limit);
         (self.build_subset(related.into_iter().take(limit).collect()), omitted)
     }
 
     /// Selects only the incident and its dependencies. All other candidates are counted as omitted.
-    pub(super) fn select_parents_only(&self, incident_id: IncidentId, limit: usize) -> (Input, usize) {
+    pub(super) fn select_parents_only(
+        &self,
+        incident_id: IncidentId,
+        limit: usize,
+    ) -> (Input, usize) {
         let (subset, _) = self.select(incident_id, EvidenceScope::Parents, limit);
         let omitted = self.input.candidates.len() - subset.candidates.len();
         (subset, omitted)
@@ -122,7 +138,9 @@ impl<'a> EvidenceSelector<'a> {
         let ids: BTreeSet<IncidentId> = new_group.member_ids().collect();
         let same_cause = self.by_cause.get(&new_group.cause).map(Vec::as_slice).unwrap_or_default();
         let candidate = |position: &usize| &self.input.candidates[*position];
-        let is_notified = |candidate: &Candidate| candidate.paged && !candidate.resolved && candidate.pending.is_empty();
+        let is_notified = |candidate: &Candidate| {
+            candidate.paged && !candidate.resolved && candidate.pending.is_empty()
+        };
 
         let mut members: Vec<usize> = same_cause.to_vec();
         members.retain(|position| {
@@ -134,8 +152,13 @@ impl<'a> EvidenceSelector<'a> {
 
         let start_and_interval =
             |position: &usize| (candidate(position).started_at, candidate(position).interval);
-        let first_start = members.iter().find(|index| ids.contains(&candidate(index).incident_id)).map(start_and_interval);
-        members.retain(|index| first_start.is_some_and(|first| started_together(first, start_and_interval(index))));
+        let first_start = members
+            .iter()
+            .find(|index| ids.contains(&candidate(index).incident_id))
+            .map(start_and_interval);
+        members.retain(|index| {
+            first_start.is_some_and(|first| started_together(first, start_and_interval(index)))
+        });
 
         let is_due = |position: &&usize| {
             candidate(position).pending.iter().any(|intent| intent.due_at <= now)
@@ -144,7 +167,11 @@ impl<'a> EvidenceSelector<'a> {
         let earliest_members = members.iter().take(new_group.cause.min_group_size());
         GroupEvidence {
             cause: new_group.cause.clone(),
-            required_members: earliest_members.chain(members.iter().find(is_due)).chain(lead).copied().collect(),
+            required_members: earliest_members
+                .chain(members.iter().find(is_due))
+                .chain(lead)
+                .copied()
+                .collect(),
             member_set: members.iter().copied().collect(),
             members,
         }
@@ -215,7 +242,8 @@ impl<'a> EvidenceSelector<'a> {
                 // share it. Skip causes with too few failures, or thousands of unrelated incidents
                 // would each be stored with a hundred others.
                 for cause in cause::possible_causes(candidate) {
-                    let same_cause = self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
+                    let same_cause =
+                        self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
                     let is_likely = cause::is_likely_cause(self.input, &cause, same_cause.len());
                     if visited_causes.insert(cause) && is_likely {
                         neighbours.extend(same_cause);
@@ -243,12 +271,15 @@ impl Plan {
 
         Self {
             new_groups: filtered(&self.new_groups, |new_group| {
-                predicate(&new_group.lead) || new_group.members.iter().chain(&new_group.suppressed).any(predicate)
+                predicate(&new_group.lead)
+                    || new_group.members.iter().chain(&new_group.suppressed).any(predicate)
             }),
             joins: filtered(&self.joins, |join| predicate(&join.incident_id)),
             announcements: filtered(&self.announcements, |send| predicate(&send.incident_id)),
             dismissals: filtered(&self.dismissals, |fold| predicate(&fold.incident_id)),
-            suppressions: filtered(&self.suppressions, |suppression| predicate(&suppression.incident_id)),
+            suppressions: filtered(&self.suppressions, |suppression| {
+                predicate(&suppression.incident_id)
+            }),
             ungrouped: filtered(&self.ungrouped, predicate),
             closed_groups: Vec::new(),
         }
@@ -267,15 +298,26 @@ impl Plan {
         let suppressed_joins = self.new_groups.iter().flat_map(PlannedGroup::suppressed_joins);
         let joins: Vec<GroupJoin> = self.joins.iter().cloned().chain(suppressed_joins).collect();
         let contains_group = |expected: &PlannedGroup| {
-            let has_same_lead = |actual: &PlannedGroup| truncated && actual.lead == expected.lead && actual.is_low_priority == expected.is_low_priority;
+            let has_same_lead = |actual: &PlannedGroup| {
+                truncated
+                    && actual.lead == expected.lead
+                    && actual.is_low_priority == expected.is_low_priority
+            };
             self.new_groups.iter().any(|actual| actual == expected || has_same_lead(actual))
         };
 
         subset.new_groups.iter().all(contains_group)
             && is_subset(&subset.joins, &joins)
-            && subset.announcements.iter().all(|expected| self.announcements.iter().any(|actual| actual.is_equivalent(expected)))
-            && subset.dismissals.iter().all(|expected| self.dismissals.iter().any(|actual| actual.is_equivalent(expected)))
-            && subset.suppressions.iter().all(|expected| self.suppressions.iter().any(|actual| actual.is_equivalent(expected)))
+            && subset.announcements.iter().all(|expected| {
+                self.announcements.iter().any(|actual| actual.is_equivalent(expected))
+            })
+            && subset
+                .dismissals
+                .iter()
+                .all(|expected| self.dismissals.iter().any(|actual| actual.is_equivalent(expected)))
+            && subset.suppressions.iter().all(|expected| {
+                self.suppressions.iter().any(|actual| actual.is_equivalent(expected))
+            })
             && is_subset(&subset.ungrouped, &self.ungrouped)
             && is_subset(&subset.closed_groups, &self.closed_groups)
     }
@@ -285,7 +327,8 @@ impl PlannedAnnouncement {
     /// Returns `true` if both describe the same announcement. The group is ignored, because older
     /// versions set it in more cases.
     fn is_equivalent(&self, other: &Self) -> bool {
-        let key = |send: &Self| (send.incident_id, send.event_number, send.kind, send.opening_included);
+        let key =
+            |send: &Self| (send.incident_id, send.event_number, send.kind, send.opening_included);
         key(self) == key(other) && self.is_low_priority == other.is_low_priority
     }
 }

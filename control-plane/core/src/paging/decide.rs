@@ -5,8 +5,8 @@ use super::changes::{
 };
 use super::group::StoredGroup;
 use super::{
-    Candidate, EvidenceSelector, GroupEvidence, GroupRef, Input, PagingSnapshot, Plan, EvidenceScope,
-    RecipientResolver, PlannedAnnouncement, SuppressionReason,
+    Candidate, EvidenceScope, EvidenceSelector, GroupEvidence, GroupRef, Input, PagingSnapshot,
+    Plan, PlannedAnnouncement, RecipientResolver, SuppressionReason,
 };
 use crate::ids::{GroupId, IncidentId};
 use crate::incident::Announcement;
@@ -38,7 +38,11 @@ pub fn changes_from_plan(
         snapshot,
         plan: &plan,
         selector: EvidenceSelector::new(input),
-        candidates: input.candidates.iter().map(|candidate| (candidate.incident_id, candidate)).collect(),
+        candidates: input
+            .candidates
+            .iter()
+            .map(|candidate| (candidate.incident_id, candidate))
+            .collect(),
         groups: snapshot.groups.iter().map(|(id, (group, _))| (*id, group.clone())).collect(),
         context,
         now,
@@ -91,10 +95,13 @@ impl ChangesBuilder<'_> {
         group: Option<GroupId>,
     ) -> Option<&'static str> {
         let incident = self.snapshot.incidents.get(&id)?;
-        self.changes.announced.insert(id, Announcement::new(low_priority, incident.finding(), self.now));
+        self.changes
+            .announced
+            .insert(id, Announcement::new(low_priority, incident.finding(), self.now));
         self.changes.removed_from_group.extend(incident.group_id.map(|_| id));
 
-        let has_channel = !self.context.recipients.channels_for_incident(self.snapshot, incident).is_empty();
+        let has_channel =
+            !self.context.recipients.channels_for_incident(self.snapshot, incident).is_empty();
         if has_channel || incident.stays_warning {
             self.request_reconcile(id, group);
             return None;
@@ -117,10 +124,10 @@ impl ChangesBuilder<'_> {
     fn apply_send(&mut self, send: &PlannedAnnouncement) {
         let PlannedAnnouncement { incident_id, kind, .. } = *send;
         let (settlement, outcome) = if kind == NoticeKind::Opened || send.opening_included {
-self.send_opening(send)
-} else {
-self.send_update(incident_id)
-};
+            self.send_opening(send)
+        } else {
+            self.send_update(incident_id)
+        };
         self.settle_intents(incident_id, &[send.event_number], outcome, settlement);
 
         let merged_outcome = match kind {
@@ -138,8 +145,18 @@ self.send_update(incident_id)
             return (Settlement::Sent, "queued for delivery");
         };
 
-        self.add_timeline_note(incident_id, "held", format!("Nobody was notified ({kind}): {explanation}"), evidence);
-        let suppressed = SuppressedNotice { incident_id, kind, explanation: explanation.to_owned(), deferral: None };
+        self.add_timeline_note(
+            incident_id,
+            "held",
+            format!("Nobody was notified ({kind}): {explanation}"),
+            evidence,
+        );
+        let suppressed = SuppressedNotice {
+            incident_id,
+            kind,
+            explanation: explanation.to_owned(),
+            deferral: None,
+        };
         self.changes.suppressed.push(suppressed);
         (Settlement::Nobody, explanation)
     }
@@ -148,12 +165,18 @@ self.send_update(incident_id)
     /// during reconciliation.
     fn send_update(&mut self, id: IncidentId) -> (Settlement, &'static str) {
         self.request_reconcile_if_announced(id);
-        match self.snapshot.incidents.get(&id).filter(|incident| incident.paged || incident.stays_warning) {
+        match self
+            .snapshot
+            .incidents
+            .get(&id)
+            .filter(|incident| incident.paged || incident.stays_warning)
+        {
             Some(incident) if incident.group_id.is_some() => {
                 (Settlement::Folded, "reported with its group")
             }
             Some(_) => {
-                let evidence = self.build_evidence(id, EvidenceScope::Parents, &self.plan.for_incident(id));
+                let evidence =
+                    self.build_evidence(id, EvidenceScope::Parents, &self.plan.for_incident(id));
                 self.changes.evidence.insert(id, evidence);
                 (Settlement::Sent, "queued for the channels to which it is news")
             }
@@ -164,13 +187,15 @@ self.send_update(incident_id)
     fn discard_unneeded_intents(&mut self) {
         for fold in &self.plan.dismissals {
             let explanation = fold.explanation.as_str();
-            let intents = self.candidates.get(&fold.incident_id).map(|candidate| &candidate.pending);
+            let intents =
+                self.candidates.get(&fold.incident_id).map(|candidate| &candidate.pending);
             let dropped_intent = intents.into_iter().flatten().find(|intent| {
                 fold.events.contains(&intent.event_number) && intent.kind != NoticeKind::Resolved
             });
             if let Some(kind) = dropped_intent.map(|intent| intent.kind) {
                 let subplan = Plan { dismissals: vec![fold.clone()], ..Plan::default() };
-                let evidence = self.build_evidence(fold.incident_id, EvidenceScope::Parents, &subplan);
+                let evidence =
+                    self.build_evidence(fold.incident_id, EvidenceScope::Parents, &subplan);
                 let summary = format!("Nobody was notified: {explanation}");
                 self.add_timeline_note(fold.incident_id, "held", summary, evidence);
                 let incident_id = fold.incident_id;
@@ -209,8 +234,9 @@ self.send_update(incident_id)
                 reason: suppression.explanation.clone(),
             }));
 
-            let has_same_reason =
-                |event: &i64| previous_reasons.get(&(incident_id, *event)) == Some(&&*suppression.explanation);
+            let has_same_reason = |event: &i64| {
+                previous_reasons.get(&(incident_id, *event)) == Some(&&*suppression.explanation)
+            };
             if suppression.events.iter().all(has_same_reason) {
                 continue;
             }

@@ -1,7 +1,7 @@
 //! The evidence stored with each decision: the planner's input and its plan.
 
 use super::decide::ChangesBuilder;
-use super::{GroupRef, Input, GroupJoin, Plan, EvidenceScope};
+use super::{EvidenceScope, GroupJoin, GroupRef, Input, Plan};
 use crate::ids::IncidentId;
 use serde_json::{Value, json};
 
@@ -14,7 +14,12 @@ const MAX_GROUP_WAIT_CANDIDATES: usize = 1_000;
 impl ChangesBuilder<'_> {
     /// Builds evidence from `subplan` and the subset of the planner's input that concerns the
     /// incident.
-    pub(super) fn build_evidence(&self, incident_id: IncidentId, scope: EvidenceScope, subplan: &Plan) -> Value {
+    pub(super) fn build_evidence(
+        &self,
+        incident_id: IncidentId,
+        scope: EvidenceScope,
+        subplan: &Plan,
+    ) -> Value {
         if !self.context.include_evidence {
             return json!({});
         }
@@ -43,9 +48,11 @@ impl ChangesBuilder<'_> {
         if !self.context.include_evidence {
             return json!({});
         }
-        let (mut input, mut omitted) = self.selector.select(lead, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES);
+        let (mut input, mut omitted) =
+            self.selector.select(lead, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES);
         if let Some(group) = self.group_evidence.get(&lead).filter(|_| omitted > 0) {
-            (input, omitted) = self.selector.select_for_member(lead, group, MAX_EVIDENCE_CANDIDATES);
+            (input, omitted) =
+                self.selector.select_for_member(lead, group, MAX_EVIDENCE_CANDIDATES);
         }
         self.evidence_json(&input, omitted, &self.plan.for_incident(lead))
     }
@@ -63,7 +70,8 @@ impl ChangesBuilder<'_> {
         let subplan = Plan { joins: vec![join.clone()], ..Plan::default() };
         let mut evidence = match new_group {
             Some(new_group) => {
-                let (input, omitted) = self.selector.select_for_member(join.incident_id, new_group, 0);
+                let (input, omitted) =
+                    self.selector.select_for_member(join.incident_id, new_group, 0);
                 self.evidence_json(&input, omitted, &subplan)
             }
             None => self.build_evidence(join.incident_id, EvidenceScope::Parents, &subplan),

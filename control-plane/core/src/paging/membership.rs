@@ -2,16 +2,21 @@
 
 use super::changes::{Membership, Settlement};
 use super::decide::ChangesBuilder;
-use super::{Candidate, PlannedGroup, GroupJoin, StoredGroup};
+use super::{Candidate, GroupJoin, PlannedGroup, StoredGroup};
 use crate::ids::{GroupId, IncidentId};
 use crate::time::TimeDelta;
 use std::collections::BTreeMap;
 
 impl ChangesBuilder<'_> {
-    pub(super) fn create_group(&mut self, form: &PlannedGroup, new_id: &mut dyn FnMut() -> GroupId) {
+    pub(super) fn create_group(
+        &mut self,
+        form: &PlannedGroup,
+        new_id: &mut dyn FnMut() -> GroupId,
+    ) {
         let members: Vec<&Candidate> =
             form.member_ids().filter_map(|id| self.candidates.get(&id)).copied().collect();
-        let previous_id = self.context.previous_groups.get(&(form.lead, form.is_low_priority)).copied();
+        let previous_id =
+            self.context.previous_groups.get(&(form.lead, form.is_low_priority)).copied();
         let group = StoredGroup {
             // Reopen the group that this incident led before, if there is one.
             id: previous_id.unwrap_or_else(new_id),
@@ -22,8 +27,16 @@ impl ChangesBuilder<'_> {
             resolved_at: None,
             paged: false,
             quiet: form.is_low_priority,
-            newest_started_at: members.iter().map(|member| member.started_at).max().unwrap_or(self.now),
-            interval_ms: members.iter().map(|member| member.interval).max().unwrap_or(TimeDelta::ZERO),
+            newest_started_at: members
+                .iter()
+                .map(|member| member.started_at)
+                .max()
+                .unwrap_or(self.now),
+            interval_ms: members
+                .iter()
+                .map(|member| member.interval)
+                .max()
+                .unwrap_or(TimeDelta::ZERO),
         };
 
         self.changes.new_groups.insert(form.lead, group.clone());
@@ -50,8 +63,9 @@ impl ChangesBuilder<'_> {
             let Some(group) = self.apply_join(join) else { continue };
             incidents_by_group.entry(group).or_default().push(join.incident_id);
         }
-        let memberships =
-            incidents_by_group.into_iter().map(|(group, incidents)| Membership { group, incidents });
+        let memberships = incidents_by_group
+            .into_iter()
+            .map(|(group, incidents)| Membership { group, incidents });
         self.changes.memberships.extend(memberships);
     }
 
@@ -80,7 +94,12 @@ impl ChangesBuilder<'_> {
             }
         };
 
-        self.add_timeline_note(join.incident_id, "grouped", format!("{action} a group: {summary}"), evidence);
+        self.add_timeline_note(
+            join.incident_id,
+            "grouped",
+            format!("{action} a group: {summary}"),
+            evidence,
+        );
         self.settle_intents(join.incident_id, &join.events, outcome, settlement);
         Some(id)
     }

@@ -50,15 +50,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use affected::AffectedMonitors;
 pub use alerts::{
-    AlertChanges, AlertKey, AlertMessage, AlertSnapshot, FORECAST_HORIZON, FollowUp, Forecast,
-    AlertMembership, AlertLevel, ReconcileRequest, Outbox, RESUME_GRACE_PERIOD, SeverityChange, reconcile_alerts, forecast,
+    AlertChanges, AlertKey, AlertLevel, AlertMembership, AlertMessage, AlertSnapshot,
+    FORECAST_HORIZON, FollowUp, Forecast, Outbox, RESUME_GRACE_PERIOD, ReconcileRequest,
+    SeverityChange, forecast, reconcile_alerts,
 };
 pub use cause::{Cause, CauseKind, shared_causes};
 pub use changes::{
     Membership, PagingChanges, PostponedIntent, SettledIntent, Settlement, SuppressedNotice,
     TimelineNote,
 };
-pub use concern::{EvidenceSelector, GroupEvidence, EvidenceScope, SuppressionReason};
+pub use concern::{EvidenceScope, EvidenceSelector, GroupEvidence, SuppressionReason};
 pub use decide::{DecisionContext, changes_from_plan};
 pub use evidence::MAX_EVIDENCE_CANDIDATES;
 pub use group::{GroupState, StoredGroup};
@@ -67,9 +68,9 @@ pub use parents::{Parent, ParentState};
 pub use parts::DeferredBatches;
 pub use recipients::{ChannelTarget, RecipientResolver};
 pub use snapshot::{
-    MAX_INTENT_DELAY, LastOutage, MonitorFacts, MonitorPopulation, PagingSnapshot, ParentFacts,
-    RECENT_WARNING_WINDOW, AlertDeliveryStatus, QueuedIntent, causes_to_count, is_certificate_related,
-    is_recent_warning, count_population,
+    AlertDeliveryStatus, LastOutage, MAX_INTENT_DELAY, MonitorFacts, MonitorPopulation,
+    PagingSnapshot, ParentFacts, QueuedIntent, RECENT_WARNING_WINDOW, causes_to_count,
+    count_population, is_certificate_related, is_recent_warning,
 };
 pub use stage::QUORUM_LOST_REASON;
 
@@ -111,27 +112,27 @@ pub struct Candidate {
     /// Whether the incident was announced, but no receiver accepted its alert in time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_unheard")]
-pub is_undelivered: bool,
+    pub is_undelivered: bool,
     /// The latest time at or after which a quorum of regions started a failed check, or `None` if
     /// not applicable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "failed_at")]
-pub quorum_failed_at: Option<Timestamp>,
+    pub quorum_failed_at: Option<Timestamp>,
     /// The ID of the open group that the incident belongs to, if any.
     pub group: Option<GroupId>,
     /// The incident's pending intents, in event order.
     #[serde(rename = "waiting")]
-pub pending: Vec<PendingIntent>,
+    pub pending: Vec<PendingIntent>,
     #[serde(rename = "traits")]
-pub attributes: GroupingAttributes,
+    pub attributes: GroupingAttributes,
     pub parents: Vec<Parent>,
     /// The monitor's check interval. Two regions may detect the same failure up to this far apart.
     #[serde(rename = "interval_ms")]
-pub interval: TimeDelta,
+    pub interval: TimeDelta,
     /// How long it takes, after a dependency recovers, to find out whether this monitor has
     /// recovered too.
     #[serde(rename = "recheck_ms")]
-pub recovery_window: TimeDelta,
+    pub recovery_window: TimeDelta,
     /// The silence or maintenance window that currently applies to the incident.
     #[serde(rename = "hold")]
     pub suppression: Option<ActiveSuppression>,
@@ -148,25 +149,25 @@ pub recovery_window: TimeDelta,
     /// that didn't notify about that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "before_upgrade")]
-pub predates_upgrade: bool,
+    pub predates_upgrade: bool,
     /// Whether the outage had already ended by the time that late results revealed it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "found_late")]
-pub detected_late: bool,
+    pub detected_late: bool,
     /// Whether a sustained outage has just ended, with the last regions possibly still recovering.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "recovers")]
-pub is_recovering: bool,
+    pub is_recovering: bool,
     /// Whether this is a warning that has already waited to be grouped with others that share its
     /// cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_collected")]
-pub has_waited_for_group: bool,
+    pub has_waited_for_group: bool,
     /// Whether the incident is resolved and was covered throughout by a silence or maintenance
     /// window.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "was_covered")]
-pub was_fully_suppressed: bool,
+    pub was_fully_suppressed: bool,
     /// The notification's severity. Incidents are only grouped if their severities match.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
@@ -193,7 +194,7 @@ pub struct PendingIntent {
     pub due_at: Timestamp,
     /// Whether the notification is low priority, because fewer regions than the quorum are down.
     #[serde(rename = "quiet")]
-pub is_low_priority: bool,
+    pub is_low_priority: bool,
 }
 
 /// The attributes that may reveal a common cause between incidents.
@@ -225,13 +226,13 @@ pub struct Group {
     pub lead: IncidentId,
     /// When the most recent member started failing.
     #[serde(rename = "newest_started_at")]
-pub latest_started_at: Timestamp,
+    pub latest_started_at: Timestamp,
     /// The longest check interval among the members.
     #[serde(rename = "interval_ms")]
-pub interval: TimeDelta,
+    pub interval: TimeDelta,
     /// Whether the group is low priority, because its members aren't down in a quorum of regions.
     #[serde(rename = "quiet")]
-pub is_low_priority: bool,
+    pub is_low_priority: bool,
     /// Number of open members, excluding incidents that are only listed as dependants.
     pub unresolved: u32,
     /// The severity shared by the group's members.
@@ -243,22 +244,22 @@ pub is_low_priority: bool,
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     #[serde(rename = "forms")]
-pub new_groups: Vec<PlannedGroup>,
+    pub new_groups: Vec<PlannedGroup>,
     pub joins: Vec<GroupJoin>,
     #[serde(rename = "sends")]
-pub announcements: Vec<PlannedAnnouncement>,
+    pub announcements: Vec<PlannedAnnouncement>,
     /// Intents that need no notification of their own.
     #[serde(rename = "folds")]
-pub dismissals: Vec<DismissedIntents>,
+    pub dismissals: Vec<DismissedIntents>,
     /// Intents that are postponed.
     #[serde(rename = "holds")]
     pub suppressions: Vec<SuppressedIntents>,
     /// Incidents that leave their group, because they need a notification of their own.
     #[serde(rename = "leaves")]
-pub ungrouped: Vec<IncidentId>,
+    pub ungrouped: Vec<IncidentId>,
     /// Groups to close.
     #[serde(rename = "closes")]
-pub closed_groups: Vec<GroupId>,
+    pub closed_groups: Vec<GroupId>,
 }
 
 impl Plan {
@@ -280,7 +281,7 @@ pub struct PlannedGroup {
     #[serde(rename = "held")]
     pub suppressed: Vec<IncidentId>,
     #[serde(rename = "quiet")]
-pub is_low_priority: bool,
+    pub is_low_priority: bool,
     /// One-sentence description shown to users.
     pub summary: String,
 }
@@ -303,7 +304,7 @@ pub struct GroupJoin {
 #[serde(rename_all = "snake_case")]
 pub enum GroupRef {
     #[serde(rename = "known")]
-Existing(GroupId),
+    Existing(GroupId),
     LedBy(IncidentId),
 }
 
@@ -317,12 +318,12 @@ pub struct PlannedAnnouncement {
     /// together.
     pub opening_included: bool,
     #[serde(rename = "quiet")]
-pub is_low_priority: bool,
+    pub is_low_priority: bool,
     /// The new group that this incident leads, if any.
     pub group: Option<GroupRef>,
     /// Event numbers of the incident's other intents that this announcement also covers.
     #[serde(rename = "folded")]
-pub merged_events: Vec<i64>,
+    pub merged_events: Vec<i64>,
 }
 
 /// An incident's intents that are dropped without a notification.
@@ -331,7 +332,7 @@ pub struct DismissedIntents {
     pub incident_id: IncidentId,
     pub events: Vec<i64>,
     #[serde(rename = "why")]
-pub explanation: String,
+    pub explanation: String,
 }
 
 /// An incident's intents that are postponed to a later time.
@@ -344,7 +345,7 @@ pub struct SuppressedIntents {
     pub reason: SuppressionReason,
     /// Human-readable form of `reason`.
     #[serde(rename = "why")]
-pub explanation: String,
+    pub explanation: String,
 }
 
 /// The form of [`SuppressedIntents`] in stored evidence. Older versions didn't store `reason`.
@@ -355,7 +356,7 @@ struct StoredSuppressedIntents {
     until: Timestamp,
     reason: Option<SuppressionReason>,
     #[serde(rename = "why")]
-explanation: String,
+    explanation: String,
 }
 
 impl From<StoredSuppressedIntents> for SuppressedIntents {

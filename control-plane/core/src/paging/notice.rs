@@ -6,7 +6,12 @@ use crate::notification::{Notice, NoticeAffectedMonitors, NoticeEnd, NoticeKind,
 
 impl PagingSnapshot {
     /// Builds a notification that describes the current state of `incident`.
-    pub(super) fn build_notice(&self, incident: &Incident, kind: NoticeKind, public_url: &str) -> Notice {
+    pub(super) fn build_notice(
+        &self,
+        incident: &Incident,
+        kind: NoticeKind,
+        public_url: &str,
+    ) -> Notice {
         let monitor = self.monitor(incident);
         let url = public_url.trim_end_matches('/');
         Notice {

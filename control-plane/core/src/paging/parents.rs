@@ -45,18 +45,18 @@ pub enum ParentState {
     /// The parent is not down. `since` is when it last recovered from an outage, or 0 if there was
     /// none.
     #[serde(rename = "well")]
-Healthy {
+    Healthy {
         since: Timestamp,
         /// When a region last reported the parent as healthy. Absent from older evidence.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[serde(rename = "seen_at")]
-last_healthy_at: Option<Timestamp>,
+        last_healthy_at: Option<Timestamp>,
     },
     /// A quorum of regions reports the parent as down.
     Down,
     /// The parent was down when its results became stale, at `since`.
     #[serde(rename = "lost")]
-StaleWhileDown { since: Timestamp },
+    StaleWhileDown { since: Timestamp },
     /// Confirmation checks are running and will finish by `until`.
     Confirming { until: Timestamp },
     /// The parent has no data.
@@ -77,7 +77,9 @@ impl<'a> DependencyGraph<'a> {
     pub(super) fn new(candidates: &'a [Candidate]) -> Self {
         let mut open: Vec<_> = candidates.iter().filter(|candidate| !candidate.resolved).collect();
         // Sort outages last, so that they replace warnings for the same monitor in the map.
-        open.sort_by_key(|candidate| candidate.paged || candidate.pending.iter().any(|intent| !intent.is_low_priority));
+        open.sort_by_key(|candidate| {
+            candidate.paged || candidate.pending.iter().any(|intent| !intent.is_low_priority)
+        });
         Self(open.into_iter().map(|candidate| (candidate.name.as_str(), candidate)).collect())
     }
 
@@ -101,7 +103,8 @@ impl<'a> DependencyGraph<'a> {
         now: Timestamp,
     ) -> Option<ParentSuppression<'a>> {
         let parents = child.parents.iter();
-        let mut suppressions = parents.filter_map(|parent| self.suppression_from_parent(child, parent, now));
+        let mut suppressions =
+            parents.filter_map(|parent| self.suppression_from_parent(child, parent, now));
         let first = suppressions.next()?;
         // Prefer a parent that is currently down, because it explains the failure better than one
         // that has recovered.
@@ -123,7 +126,8 @@ impl<'a> DependencyGraph<'a> {
         match parent.state {
             ParentState::Unknown => None,
             ParentState::Down | ParentState::StaleWhileDown { .. }
-                if self.failed_first_in_cycle(child, name) || self.is_outage_unreported(name, now) =>
+                if self.failed_first_in_cycle(child, name)
+                    || self.is_outage_unreported(name, now) =>
             {
                 None
             }
@@ -137,7 +141,11 @@ impl<'a> DependencyGraph<'a> {
             ParentState::StaleWhileDown { since } if child.started_at >= since => None,
             // Compare the absolute difference, because `since` can be far in the future if the
             // clock was set back.
-            ParentState::StaleWhileDown { since } if (now - since).abs() >= PARENT_NO_DATA_TIMEOUT => None,
+            ParentState::StaleWhileDown { since }
+                if (now - since).abs() >= PARENT_NO_DATA_TIMEOUT =>
+            {
+                None
+            }
             ParentState::StaleWhileDown { since } => Some(ParentSuppression {
                 until: since.saturating_add(PARENT_NO_DATA_TIMEOUT).min(until),
                 explanation: format!("it depends on {name}, which was down when it was last seen"),
@@ -156,7 +164,9 @@ impl<'a> DependencyGraph<'a> {
                 let max_grace = child.recovery_window.saturating_mul(MAX_GRACE_RECHECKS);
                 let within_max_grace = now - child.started_at <= max_grace;
                 let in_grace_period = within_max_grace && now < grace_ends_at;
-                if outages_overlapped && (in_grace_period || child.quorum_failed_at.is_some_and(|at| at <= since)) {
+                if outages_overlapped
+                    && (in_grace_period || child.quorum_failed_at.is_some_and(|at| at <= since))
+                {
                     return Some(ParentSuppression {
                         until: if in_grace_period { grace_ends_at.min(until) } else { until },
                         explanation: format!("{name}, which it depends on, has just come back"),
@@ -167,10 +177,14 @@ impl<'a> DependencyGraph<'a> {
                 // Wait for the parent's next check, in case both failed together and the child was
                 // simply checked first.
                 let parent_unchecked = last_healthy_at.is_some_and(|at| at < child.started_at);
-                (parent_unchecked && now - child.started_at < PARENT_WAIT_TIMEOUT).then(|| ParentSuppression {
-                    until: now.saturating_add(TimeDelta::from_secs(1)),
-                    explanation: format!("it depends on {name}, which has not been checked since"),
-                    down_parent: None,
+                (parent_unchecked && now - child.started_at < PARENT_WAIT_TIMEOUT).then(|| {
+                    ParentSuppression {
+                        until: now.saturating_add(TimeDelta::from_secs(1)),
+                        explanation: format!(
+                            "it depends on {name}, which has not been checked since"
+                        ),
+                        down_parent: None,
+                    }
                 })
             }
         }

@@ -38,8 +38,12 @@ impl DeferredBatches {
                 && !parents.contains(candidate.name.as_str())
                 && !candidate.is_degraded()
         };
-        let independent: BTreeMap<IncidentId, &Candidate> =
-            input.candidates.iter().filter(is_independent).map(|candidate| (candidate.incident_id, candidate)).collect();
+        let independent: BTreeMap<IncidentId, &Candidate> = input
+            .candidates
+            .iter()
+            .filter(is_independent)
+            .map(|candidate| (candidate.incident_id, candidate))
+            .collect();
 
         let mut by_group = deferrable_by_group(plan, &independent);
         if by_group.values().map(Vec::len).sum::<usize>() <= batch_size {
@@ -54,7 +58,9 @@ impl DeferredBatches {
             }
         }
 
-        let not_due = independent.values().filter(|candidate| candidate.resolved && is_resolution_pending(candidate, now));
+        let not_due = independent
+            .values()
+            .filter(|candidate| candidate.resolved && is_resolution_pending(candidate, now));
         let not_due_ids = not_due.map(|candidate| candidate.incident_id);
         Self { excluded: batches.iter().flatten().copied().chain(not_due_ids).collect(), batches }
     }
@@ -62,9 +68,11 @@ impl DeferredBatches {
     /// Returns the input and plan for the first transaction. A group stays open if any of its
     /// incidents is excluded.
     pub fn plan_first_batch(&self, mut input: Input, now: Timestamp) -> (Input, Plan) {
-        let excluded =
-            input.candidates.extract_if(.., |candidate| self.excluded.contains(&candidate.incident_id));
-        let keep_open: BTreeSet<GroupId> = excluded.filter_map(|candidate| candidate.group).collect();
+        let excluded = input
+            .candidates
+            .extract_if(.., |candidate| self.excluded.contains(&candidate.incident_id));
+        let keep_open: BTreeSet<GroupId> =
+            excluded.filter_map(|candidate| candidate.group).collect();
         let mut plan = super::plan(&input, now);
         plan.closed_groups.retain(|group| !keep_open.contains(group));
         (input, plan)
@@ -78,14 +86,26 @@ fn deferrable_by_group(
     independent: &BTreeMap<IncidentId, &Candidate>,
 ) -> BTreeMap<Option<GroupId>, Vec<IncidentId>> {
     let mut group_by_incident = BTreeMap::new();
-    let updates = plan.announcements.iter().filter(|send| send.kind != NoticeKind::Opened && !send.opening_included);
-    for id in updates.map(|decision| decision.incident_id).chain(plan.dismissals.iter().map(|decision| decision.incident_id)) {
-        group_by_incident.extend(independent.get(&id).and_then(|candidate| Some((id, Some(candidate.group?)))));
+    let updates = plan
+        .announcements
+        .iter()
+        .filter(|send| send.kind != NoticeKind::Opened && !send.opening_included);
+    for id in updates
+        .map(|decision| decision.incident_id)
+        .chain(plan.dismissals.iter().map(|decision| decision.incident_id))
+    {
+        group_by_incident
+            .extend(independent.get(&id).and_then(|candidate| Some((id, Some(candidate.group?)))));
     }
 
-    for suppressed in plan.suppressions.iter().filter(|suppression| suppression.reason != SuppressionReason::Group) {
+    for suppressed in plan
+        .suppressions
+        .iter()
+        .filter(|suppression| suppression.reason != SuppressionReason::Group)
+    {
         let candidate = independent.get(&suppressed.incident_id);
-        group_by_incident.extend(candidate.map(|candidate| (candidate.incident_id, candidate.group)));
+        group_by_incident
+            .extend(candidate.map(|candidate| (candidate.incident_id, candidate.group)));
     }
 
     for join in &plan.joins {

@@ -3,7 +3,9 @@
 use super::{AffectedMonitors, PagingSnapshot};
 use crate::ids::{ChannelId, IncidentId};
 use crate::incident::Incident;
-use crate::notification::route::{IncidentAttributes, NO_ROUTE_REASON, Recipients, Route, matching_routes, select_recipients};
+use crate::notification::route::{
+    IncidentAttributes, NO_ROUTE_REASON, Recipients, Route, matching_routes, select_recipients,
+};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,14 +43,22 @@ pub struct RecipientResolver {
 
 impl RecipientResolver {
     /// Returns the channels that a notification about `incident` would currently be sent to.
-    pub(super) fn channels_for_incident(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<ChannelId> {
+    pub(super) fn channels_for_incident(
+        &self,
+        snapshot: &PagingSnapshot,
+        incident: &Incident,
+    ) -> Vec<ChannelId> {
         let facts = snapshot.routing_facts(incident);
         let is_channel = incident.subject_kind == SubjectKind::Channel;
         if let Some(affected) = snapshot.affected.get(&incident.id).filter(|_| !is_channel) {
             return self.channels_for_platform_incident(&facts, affected);
         }
         let channels = self.resolve(snapshot.configured_channels(incident), &facts);
-        if is_channel { self.exclude_failing_channel(&incident.subject_id, channels) } else { channels }
+        if is_channel {
+            self.exclude_failing_channel(&incident.subject_id, channels)
+        } else {
+            channels
+        }
     }
 
     /// Returns the channels for a monitor or SLO, given the channel names in its `notify` list.
@@ -62,14 +72,18 @@ impl RecipientResolver {
 
     /// Removes a failing channel from `channels`, because it can't report its own failure. If none
     /// remain, returns every other channel.
-    fn exclude_failing_channel(&self, failing_id: &str, mut channels: Vec<ChannelId>) -> Vec<ChannelId> {
+    fn exclude_failing_channel(
+        &self,
+        failing_id: &str,
+        mut channels: Vec<ChannelId>,
+    ) -> Vec<ChannelId> {
         let is_other = |id: &ChannelId| id.to_string() != failing_id;
         channels.retain(is_other);
         if channels.is_empty() {
-self.channels.keys().filter(|id| is_other(id)).copied().collect()
-} else {
-channels
-}
+            self.channels.keys().filter(|id| is_other(id)).copied().collect()
+        } else {
+            channels
+        }
     }
 
     /// Returns the channels to notify of an offline agent or region.
@@ -77,11 +91,16 @@ channels
     /// These are the default channels, the channels of matching routes and the channels of monitors
     /// that have no data. If there are none, falls back to the channels of every monitor checked
     /// from that agent or region.
-    fn channels_for_platform_incident(&self, facts: &IncidentAttributes, affected: &AffectedMonitors) -> Vec<ChannelId> {
+    fn channels_for_platform_incident(
+        &self,
+        facts: &IncidentAttributes,
+        affected: &AffectedMonitors,
+    ) -> Vec<ChannelId> {
         let routes = matching_routes(self.active_routes(), facts).into_iter();
         let routed = routes.flat_map(|route| route.channels.iter());
         let names: Vec<String> = routed.chain(&affected.channels).cloned().collect();
-        let channels: BTreeSet<ChannelId> = self.channels_by_name(&names).chain(self.default_channels()).collect();
+        let channels: BTreeSet<ChannelId> =
+            self.channels_by_name(&names).chain(self.default_channels()).collect();
         if !channels.is_empty() {
             return channels.into_iter().collect();
         }
@@ -101,15 +120,22 @@ channels
         self.channels.iter().filter(|(_, channel)| channel.is_default).map(|(id, _)| *id)
     }
 
-    pub(super) fn channels_by_name<'a>(&'a self, names: &'a [String]) -> impl Iterator<Item = ChannelId> + 'a {
+    pub(super) fn channels_by_name<'a>(
+        &'a self,
+        names: &'a [String],
+    ) -> impl Iterator<Item = ChannelId> + 'a {
         let channels = self.channels.iter();
         channels.filter(|(_, channel)| names.contains(&channel.name)).map(|(id, _)| *id)
     }
 
     /// Explains why the incident has no channel to notify.
-    pub(super) fn no_recipient_reason(snapshot: &PagingSnapshot, incident_id: IncidentId) -> &'static str {
+    pub(super) fn no_recipient_reason(
+        snapshot: &PagingSnapshot,
+        incident_id: IncidentId,
+    ) -> &'static str {
         let incident = snapshot.incidents.get(&incident_id);
-        let requires_route = incident.is_some_and(|incident| incident.match_attributes(None).is_low_priority());
+        let requires_route =
+            incident.is_some_and(|incident| incident.match_attributes(None).is_low_priority());
         if requires_route { NO_ROUTE_REASON } else { NO_CHANNEL }
     }
 }
@@ -153,7 +179,10 @@ mod tests {
             recovered_at: None,
         };
         let incidents = BTreeMap::from([(id, incident)]);
-        RecipientResolver::no_recipient_reason(&PagingSnapshot { incidents, ..PagingSnapshot::default() }, id)
+        RecipientResolver::no_recipient_reason(
+            &PagingSnapshot { incidents, ..PagingSnapshot::default() },
+            id,
+        )
     }
 
     #[test]

@@ -3,8 +3,8 @@
 use super::parents::PARENT_WAIT_TIMEOUT;
 use super::warnings::WARNING_DELAY_REASON;
 use super::{
-    AffectedMonitors, Candidate, Cause, CauseKind, Group, Input, Parent, ParentState, StoredGroup,
-    GroupingAttributes, PendingIntent, network_prefix, shared_causes,
+    AffectedMonitors, Candidate, Cause, CauseKind, Group, GroupingAttributes, Input, Parent,
+    ParentState, PendingIntent, StoredGroup, network_prefix, shared_causes,
 };
 use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::confirmation::LastConfirmation;
@@ -37,7 +37,8 @@ const REGION_RECOVERY_GRACE: TimeDelta = TimeDelta::from_secs(30);
 /// Extra time allowed for a region's results to arrive, under load or after being offline.
 const MAX_RESULT_LAG: TimeDelta = TimeDelta::from_mins(5);
 /// Failure reasons that imply a response from the target, and therefore a working network.
-const REASONS_WITH_RESPONSE: [&str; 6] = ["status", "body", "header", "response", "assertion", "tls_expired"];
+const REASONS_WITH_RESPONSE: [&str; 6] =
+    ["status", "body", "header", "response", "assertion", "tls_expired"];
 /// Maximum delay of an intent, slightly above the 10-minute limit on the group wait. An intent
 /// scheduled further ahead means that the clock was set back, so it becomes due immediately.
 pub const MAX_INTENT_DELAY: TimeDelta = TimeDelta::from_mins(11);
@@ -155,9 +156,10 @@ impl ParentFacts {
                 since: outage.resolved_at.unwrap_or(self.since),
                 last_healthy_at: self.last_healthy_at,
             },
-            (_, None, None) => {
-                ParentState::Healthy { since: Timestamp::UNIX_EPOCH, last_healthy_at: self.last_healthy_at }
-            }
+            (_, None, None) => ParentState::Healthy {
+                since: Timestamp::UNIX_EPOCH,
+                last_healthy_at: self.last_healthy_at,
+            },
         }
     }
 }
@@ -173,10 +175,12 @@ impl PagingSnapshot {
             incident_intents.push(PendingIntent { due_at, ..intent.pending });
         }
 
-        let delayed_for_grouping =
-            (self.intents.iter()).filter(|intent| intent.suppression_reason.as_deref() == Some(WARNING_DELAY_REASON));
-        let delayed_for_grouping: BTreeSet<IncidentId> = delayed_for_grouping.map(|intent| intent.incident_id).collect();
-        let has_pending_intents = intents_by_incident.keys().any(|id| self.incidents.contains_key(id));
+        let delayed_for_grouping = (self.intents.iter())
+            .filter(|intent| intent.suppression_reason.as_deref() == Some(WARNING_DELAY_REASON));
+        let delayed_for_grouping: BTreeSet<IncidentId> =
+            delayed_for_grouping.map(|intent| intent.incident_id).collect();
+        let has_pending_intents =
+            intents_by_incident.keys().any(|id| self.incidents.contains_key(id));
 
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
@@ -209,14 +213,21 @@ impl PagingSnapshot {
 
     /// Returns the incident attributes that routes and suppressions are matched against.
     pub(super) fn routing_facts(&self, incident: &Incident) -> IncidentAttributes {
-        let objective_labels = || self.objectives.get(&incident.subject_id).map(|objective| &objective.labels);
-        incident.match_attributes(self.monitor(incident).map(|monitor| &monitor.spec.labels).or_else(objective_labels))
+        let objective_labels =
+            || self.objectives.get(&incident.subject_id).map(|objective| &objective.labels);
+        incident.match_attributes(
+            self.monitor(incident).map(|monitor| &monitor.spec.labels).or_else(objective_labels),
+        )
     }
 
     /// Returns the channel names configured on the incident's monitor or SLO.
     pub(super) fn configured_channels(&self, incident: &Incident) -> &[String] {
-        let objective_channels = || self.objectives.get(&incident.subject_id).map(|objective| &*objective.notify);
-        self.monitor(incident).map(|monitor| &*monitor.spec.notify).or_else(objective_channels).unwrap_or_default()
+        let objective_channels =
+            || self.objectives.get(&incident.subject_id).map(|objective| &*objective.notify);
+        self.monitor(incident)
+            .map(|monitor| &*monitor.spec.notify)
+            .or_else(objective_channels)
+            .unwrap_or_default()
     }
 
     /// Returns the severity to use in notifications. An outage keeps its severity as it narrows in
@@ -305,7 +316,9 @@ impl PagingSnapshot {
         };
         match self.delivery_statuses.get(&incident.id) {
             Some(AlertDeliveryStatus::Accepted) | None => false,
-            Some(AlertDeliveryStatus::Pending) => (now - announcement.at).abs() >= PARENT_WAIT_TIMEOUT,
+            Some(AlertDeliveryStatus::Pending) => {
+                (now - announcement.at).abs() >= PARENT_WAIT_TIMEOUT
+            }
             Some(AlertDeliveryStatus::Failed) => true,
         }
     }
@@ -357,7 +370,8 @@ fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<Timesta
 fn is_recovering(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool {
     // Allow no time for late results if the incident is flapping, because it isn't being kept open
     // by a slow region.
-    let max_grace = REGION_RECOVERY_GRACE + if incident.flaps { TimeDelta::ZERO } else { MAX_RESULT_LAG };
+    let max_grace =
+        REGION_RECOVERY_GRACE + if incident.flaps { TimeDelta::ZERO } else { MAX_RESULT_LAG };
     let is_within = |at: Timestamp, grace: TimeDelta| {
         (TimeDelta::ZERO..recovery_window(&monitor.spec) + grace).contains(&(now - at))
     };
@@ -376,10 +390,16 @@ fn grouping_traits(monitor: &MonitorFacts, incident: &Incident) -> GroupingAttri
         return GroupingAttributes::default();
     }
     if incident.track == Track::Certificate {
-        return GroupingAttributes { certificate: monitor.certificate.clone(), ..GroupingAttributes::default() };
+        return GroupingAttributes {
+            certificate: monitor.certificate.clone(),
+            ..GroupingAttributes::default()
+        };
     }
     if incident.cause.as_deref() == Some(TOKEN_SERVER_REASON) {
-        return GroupingAttributes { token_server: monitor.spec.token_server(), ..GroupingAttributes::default() };
+        return GroupingAttributes {
+            token_server: monitor.spec.token_server(),
+            ..GroupingAttributes::default()
+        };
     }
     GroupingAttributes {
         token_server: None,
@@ -397,7 +417,8 @@ fn grouping_traits(monitor: &MonitorFacts, incident: &Incident) -> GroupingAttri
 /// With a single region, a target failure can't be distinguished from a failure of the region's
 /// network, unless the target responded.
 fn failing_regions(incident: &Incident) -> BTreeSet<String> {
-    let has_responded = incident.cause.as_deref().is_some_and(|cause| REASONS_WITH_RESPONSE.contains(&cause));
+    let has_responded =
+        incident.cause.as_deref().is_some_and(|cause| REASONS_WITH_RESPONSE.contains(&cause));
     if incident.scope == Scope::Global && (incident.regions.len() > 1 || has_responded) {
         return BTreeSet::new();
     }
@@ -449,7 +470,8 @@ pub fn count_population(
         causes.iter().map(|(cause, (count, _))| (cause.clone(), *count)).collect();
     let mut count_if_healthy = |cause: &Cause, monitor: &MonitorId| {
         let Some((_, started_at)) = causes.get(cause) else { return };
-        let healthy_at = monitors.last_healthy_at.get(monitor).filter(|_| !failing.contains(monitor));
+        let healthy_at =
+            monitors.last_healthy_at.get(monitor).filter(|_| !failing.contains(monitor));
         if healthy_at.is_some_and(|at| at >= started_at) {
             *counts.entry(cause.clone()).or_default() += monitors.sample_weight.unwrap_or(1);
         }

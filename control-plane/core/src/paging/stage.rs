@@ -2,7 +2,7 @@
 
 use super::cause::has_parent_as_cause;
 use super::parents::DependencyGraph;
-use super::{Candidate, RECHECK_INTERVAL, SuppressionReason, PendingIntent};
+use super::{Candidate, PendingIntent, RECHECK_INTERVAL, SuppressionReason};
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::notification::suppression::SuppressionKind;
@@ -58,10 +58,16 @@ pub(super) enum NotificationStep<'a> {
 }
 
 /// Returns the next notification step for `candidate` at `now`.
-pub(super) fn next_step<'a>(candidate: &'a Candidate, graph: &DependencyGraph<'a>, now: Timestamp) -> NotificationStep<'a> {
+pub(super) fn next_step<'a>(
+    candidate: &'a Candidate,
+    graph: &DependencyGraph<'a>,
+    now: Timestamp,
+) -> NotificationStep<'a> {
     let find_intent = |kind, low_priority| {
         let mut intents = candidate.pending.iter();
-        intents.find(|intent: &&PendingIntent| intent.kind == kind && intent.is_low_priority == low_priority)
+        intents.find(|intent: &&PendingIntent| {
+            intent.kind == kind && intent.is_low_priority == low_priority
+        })
     };
 
     // Wait for the verdict history, which is needed to tell whether a suppression covered the whole
@@ -76,8 +82,13 @@ pub(super) fn next_step<'a>(candidate: &'a Candidate, graph: &DependencyGraph<'a
     }
     if let Some(resolution) = resolution {
         return match find_intent(NoticeKind::Opened, true) {
-            Some(_) => NotificationStep::Discard { explanation: "it was over before the notification was due" },
-            None => NotificationStep::Resolve { event_number: resolution.event_number, low_priority: resolution.is_low_priority },
+            Some(_) => NotificationStep::Discard {
+                explanation: "it was over before the notification was due",
+            },
+            None => NotificationStep::Resolve {
+                event_number: resolution.event_number,
+                low_priority: resolution.is_low_priority,
+            },
         };
     }
 
@@ -87,7 +98,10 @@ pub(super) fn next_step<'a>(candidate: &'a Candidate, graph: &DependencyGraph<'a
             _ if candidate.verdict == Verdict::Unknown => delay_for_stale_results(now),
             _ if candidate.verdict != Verdict::Down => NotificationStep::BelowQuorum,
             Some(step) => step,
-            None => NotificationStep::Escalate { event_number: escalation.event_number, low_priority: false },
+            None => NotificationStep::Escalate {
+                event_number: escalation.event_number,
+                low_priority: false,
+            },
         };
     }
 
@@ -105,8 +119,12 @@ pub(super) fn next_step<'a>(candidate: &'a Candidate, graph: &DependencyGraph<'a
 
     // Certificate incidents and subjects other than monitors can escalate without a quorum.
     match find_intent(NoticeKind::Widened, true).filter(|escalation| escalation.due_at <= now) {
-        Some(escalation) => delay_for_suppression(candidate, now)
-            .unwrap_or(NotificationStep::Escalate { event_number: escalation.event_number, low_priority: true }),
+        Some(escalation) => {
+            delay_for_suppression(candidate, now).unwrap_or(NotificationStep::Escalate {
+                event_number: escalation.event_number,
+                low_priority: true,
+            })
+        }
         None => NotificationStep::Idle,
     }
 }
@@ -130,8 +148,9 @@ fn step_for_new_outage<'a>(
 ) -> NotificationStep<'a> {
     let is_due = opening.due_at <= now;
     let is_resolved = resolution.is_some() || candidate.resolved;
-    let find_suppression =
-        || delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now));
+    let find_suppression = || {
+        delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now))
+    };
 
     if is_resolved {
         if candidate.was_fully_suppressed {
@@ -143,18 +162,26 @@ fn step_for_new_outage<'a>(
         let outage_resolution = resolution.filter(|intent| !intent.is_low_priority);
         return match (find_suppression(), outage_resolution) {
             (None, Some(_)) if !is_due => NotificationStep::Idle,
-            (None, Some(intent)) => {
-                NotificationStep::Announce { event_number: intent.event_number, low_priority: false, resolved: true }
+            (None, Some(intent)) => NotificationStep::Announce {
+                event_number: intent.event_number,
+                low_priority: false,
+                resolved: true,
+            },
+            (Some(_), _) => {
+                NotificationStep::Discard { explanation: RESOLVED_WHILE_SUPPRESSED_REASON }
             }
-            (Some(_), _) => NotificationStep::Discard { explanation: RESOLVED_WHILE_SUPPRESSED_REASON },
-            (None, None) => NotificationStep::Discard { explanation: "it ended before the notification was due" },
+            (None, None) => NotificationStep::Discard {
+                explanation: "it ended before the notification was due",
+            },
         };
     }
 
     let step = match candidate.verdict {
         Verdict::Down => (find_suppression().or_else(|| delay_for_notify_after(candidate, now)))
             .or_else(|| delay_for_region_check(candidate, now)),
-        Verdict::Unknown if candidate.subject == SubjectKind::Monitor => Some(delay_for_stale_results(now)),
+        Verdict::Unknown if candidate.subject == SubjectKind::Monitor => {
+            Some(delay_for_stale_results(now))
+        }
         // Wait for the regions to recover, unless a parent may be the cause. Users already know
         // about the parent's or the group's failure in that case.
         _ if candidate.is_recovering && !has_parent_as_cause(candidate) => {
@@ -164,7 +191,11 @@ fn step_for_new_outage<'a>(
     };
 
     match step {
-        None if is_due => NotificationStep::Announce { event_number: opening.event_number, low_priority: false, resolved: false },
+        None if is_due => NotificationStep::Announce {
+            event_number: opening.event_number,
+            low_priority: false,
+            resolved: false,
+        },
         None | Some(NotificationStep::OutagePending) => NotificationStep::OutagePending,
         Some(_) if !is_due => NotificationStep::Idle,
         Some(step) => step,
@@ -178,25 +209,35 @@ fn step_for_new_warning<'a>(
     now: Timestamp,
 ) -> NotificationStep<'a> {
     if candidate.resolved {
-        return NotificationStep::Discard { explanation: "it was over before the notification was due" };
+        return NotificationStep::Discard {
+            explanation: "it was over before the notification was due",
+        };
     }
     if candidate.paged {
         return NotificationStep::Discard { explanation: "it was announced as an outage" };
     }
     if candidate.notified_by_region {
-        return NotificationStep::Discard { explanation: "the notification about its region includes it" };
+        return NotificationStep::Discard {
+            explanation: "the notification about its region includes it",
+        };
     }
 
     let suppression =
         delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now));
-    suppression.or_else(|| delay_for_notify_after(candidate, now)).unwrap_or(NotificationStep::Announce {
-        event_number: opening.event_number,
-        low_priority: true,
-        resolved: false,
-    })
+    suppression.or_else(|| delay_for_notify_after(candidate, now)).unwrap_or(
+        NotificationStep::Announce {
+            event_number: opening.event_number,
+            low_priority: true,
+            resolved: false,
+        },
+    )
 }
 
-fn delay_for_parent<'a>(candidate: &'a Candidate, graph: &DependencyGraph<'a>, now: Timestamp) -> Option<NotificationStep<'a>> {
+fn delay_for_parent<'a>(
+    candidate: &'a Candidate,
+    graph: &DependencyGraph<'a>,
+    now: Timestamp,
+) -> Option<NotificationStep<'a>> {
     graph.find_suppression(candidate, now).map(|suppressed| NotificationStep::Suppressed {
         until: suppressed.until,
         reason: SuppressionReason::Parent,
@@ -207,12 +248,19 @@ fn delay_for_parent<'a>(candidate: &'a Candidate, graph: &DependencyGraph<'a>, n
 
 /// Delays a single-region monitor until its region has checked another target, which shows whether
 /// the region's own network has failed. Monitors that fail in the meantime share the notification.
-fn delay_for_region_check(candidate: &Candidate, now: Timestamp) -> Option<NotificationStep<'static>> {
+fn delay_for_region_check(
+    candidate: &Candidate,
+    now: Timestamp,
+) -> Option<NotificationStep<'static>> {
     let region_unverified = candidate.others_healthy_at.is_some_and(|at| at < candidate.started_at);
-    (region_unverified && now - candidate.started_at < REGION_CHECK_TIMEOUT).then_some(NotificationStep::OutagePending)
+    (region_unverified && now - candidate.started_at < REGION_CHECK_TIMEOUT)
+        .then_some(NotificationStep::OutagePending)
 }
 
-fn delay_for_notify_after(candidate: &Candidate, now: Timestamp) -> Option<NotificationStep<'static>> {
+fn delay_for_notify_after(
+    candidate: &Candidate,
+    now: Timestamp,
+) -> Option<NotificationStep<'static>> {
     let notify_at = candidate.notify_at.filter(|at| *at > now)?;
     Some(NotificationStep::Suppressed {
         until: notify_at.min(now.saturating_add(RECHECK_INTERVAL)),
@@ -235,7 +283,10 @@ fn delay_for_votes(explanation: &str, now: Timestamp) -> NotificationStep<'stati
     }
 }
 
-fn delay_for_suppression(candidate: &Candidate, now: Timestamp) -> Option<NotificationStep<'static>> {
+fn delay_for_suppression(
+    candidate: &Candidate,
+    now: Timestamp,
+) -> Option<NotificationStep<'static>> {
     let suppression = candidate.suppression.as_ref()?;
     let (reason, kind_label) = match suppression.kind {
         SuppressionKind::Silence => (SuppressionReason::Silence, "silence"),

@@ -19,7 +19,8 @@ impl Candidate {
     /// certificate.
     pub(super) fn is_degraded(&self) -> bool {
         // Certificate warnings are the only candidates that have a certificate but no host.
-        let is_certificate_warning = self.attributes.certificate.is_some() && self.attributes.host.is_none();
+        let is_certificate_warning =
+            self.attributes.certificate.is_some() && self.attributes.host.is_none();
         let is_warning = self.verdict == Verdict::Degraded || is_certificate_warning;
         is_warning && !self.paged && !self.resolved
     }
@@ -50,9 +51,14 @@ impl<'a> WarningIndex<'a> {
         let causes = possible_causes(candidate);
         let mut related = causes.iter().filter_map(|cause| self.0.get(cause)).flatten();
         related
-            .any(|other| other.name != candidate.name && started_together(start_and_interval(other), start_and_interval(candidate)))
+            .any(|other| {
+                other.name != candidate.name
+                    && started_together(start_and_interval(other), start_and_interval(candidate))
+            })
             .then(|| {
-                now.saturating_add(candidate.interval.clamp(TimeDelta::MILLISECOND, MAX_WARNING_DELAY))
+                now.saturating_add(
+                    candidate.interval.clamp(TimeDelta::MILLISECOND, MAX_WARNING_DELAY),
+                )
             })
     }
 }

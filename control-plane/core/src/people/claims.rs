@@ -66,15 +66,18 @@ impl Claims {
 fn parse_email(sources: &[Value]) -> Option<EmailClaim> {
     let Some(email) = sources.iter().find_map(|source| lowercase_claim(source, "email")) else {
         let claims = ["preferred_username", "upn"].into_iter();
-        let mut names =
-            claims.flat_map(|claim| sources.iter().filter_map(move |source| lowercase_claim(source, claim)));
+        let mut names = claims.flat_map(|claim| {
+            sources.iter().filter_map(move |source| lowercase_claim(source, claim))
+        });
         let username = names.find(|name| name.contains('@'))?;
         return Some(EmailClaim { address: username, verification: EmailVerification::UserName });
     };
 
     // Only use the verification flag from a source that contains the same address.
-    let mut matching_sources = sources.iter().filter(|source| lowercase_claim(source, "email").as_ref() == Some(&email));
-    let verified_flag = |source: &Value| parse_bool(&source["email_verified"]).or(parse_bool(&source["xms_edov"]));
+    let mut matching_sources =
+        sources.iter().filter(|source| lowercase_claim(source, "email").as_ref() == Some(&email));
+    let verified_flag =
+        |source: &Value| parse_bool(&source["email_verified"]).or(parse_bool(&source["xms_edov"]));
     let verification = match matching_sources.find_map(verified_flag) {
         Some(true) => EmailVerification::Verified,
         Some(false) => EmailVerification::Unverified,
@@ -124,11 +127,18 @@ mod tests {
     fn verification_applies_only_to_matching_email() {
         let id_token = json!({ "email": "Ann@example.com" });
         let user_info = |email| json!({ "email": email, "email_verified": "True" });
-        assert_eq!(email_verification(&[id_token.clone(), user_info("ann@example.com")]), Some(EmailVerification::Verified));
-        assert_eq!(email_verification(&[id_token, user_info("eve@example.com")]), Some(EmailVerification::Unspecified));
+        assert_eq!(
+            email_verification(&[id_token.clone(), user_info("ann@example.com")]),
+            Some(EmailVerification::Verified)
+        );
+        assert_eq!(
+            email_verification(&[id_token, user_info("eve@example.com")]),
+            Some(EmailVerification::Unspecified)
+        );
         let unverified = json!({ "email": "a@example.com", "email_verified": "false" });
         assert_eq!(email_verification(&[unverified]), Some(EmailVerification::Unverified));
-        let username_only = json!({ "preferred_username": "a@example.com", "email_verified": true });
+        let username_only =
+            json!({ "preferred_username": "a@example.com", "email_verified": true });
         assert_eq!(email_verification(&[username_only]), Some(EmailVerification::UserName));
         assert_eq!(email_verification(&[json!({ "preferred_username": "ann" })]), None);
     }

@@ -10,7 +10,8 @@ use hyperverge_protocol::problem::FieldProblem;
 const MAX_EMAIL_BYTES: usize = 254;
 const MAX_LOCAL_PART_BYTES: usize = 64;
 
-const INVALID_EMAIL_MESSAGE: &str = "must be an e-mail address such as name@example.com, at most 254 characters";
+const INVALID_EMAIL_MESSAGE: &str =
+    "must be an e-mail address such as name@example.com, at most 254 characters";
 
 /// Validates an email address and returns the canonical form used for storage and comparison.
 pub fn normalise(text: &str) -> Result<String, FieldProblem> {
@@ -18,14 +19,19 @@ pub fn normalise(text: &str) -> Result<String, FieldProblem> {
     let text = text.trim();
     let (local, domain) = text.rsplit_once('@').ok_or_else(invalid)?;
 
-    let has_valid_chars = text.bytes().all(|b| b.is_ascii_graphic() && !b"\"(),:;<>[]\\".contains(&b));
+    let has_valid_chars =
+        text.bytes().all(|b| b.is_ascii_graphic() && !b"\"(),:;<>[]\\".contains(&b));
     let is_valid_local_part = (1..=MAX_LOCAL_PART_BYTES).contains(&local.len())
         && !local.contains('@')
         && !local.starts_with('.')
         && !local.ends_with('.')
         && !local.contains("..");
 
-    if has_valid_chars && text.len() <= MAX_EMAIL_BYTES && is_valid_local_part && is_valid_domain(domain) {
+    if has_valid_chars
+        && text.len() <= MAX_EMAIL_BYTES
+        && is_valid_local_part
+        && is_valid_domain(domain)
+    {
         Ok(text.to_ascii_lowercase())
     } else {
         Err(invalid())

@@ -5,7 +5,10 @@
 //! such a legacy account is also linked if the provider doesn't report whether the address is
 //! verified.
 
-use super::{Claims, AccessDecision, GroupsClaim, Membership, AccessPolicy, EmailVerification, DenialReason, Role, RoleSource};
+use super::{
+    AccessDecision, AccessPolicy, Claims, DenialReason, EmailVerification, GroupsClaim, Membership,
+    Role, RoleSource,
+};
 use crate::time::Timestamp;
 
 /// An unlinked account in the provider's organisation whose email address matches the claims.
@@ -46,7 +49,8 @@ impl AccessPolicy {
         let new_user_decision = self.evaluate(claims, None);
         match new_user_decision {
             // Linking requires an allowed domain, even for an owner.
-            AccessDecision::Revoke(DenialReason::DomainNotAllowed) | AccessDecision::Deny(DenialReason::DomainNotAllowed) => {
+            AccessDecision::Revoke(DenialReason::DomainNotAllowed)
+            | AccessDecision::Deny(DenialReason::DomainNotAllowed) => {
                 AccessDecision::Deny(DenialReason::DomainNotAllowed)
             }
             AccessDecision::Revoke(reason)
@@ -57,11 +61,15 @@ impl AccessPolicy {
             {
                 AccessDecision::Deny(reason)
             }
-            _ if keeps_role => self
-                .evaluate(claims, Some(Membership { role: account.role, source: RoleSource::Admin })),
+            _ if keeps_role => self.evaluate(
+                claims,
+                Some(Membership { role: account.role, source: RoleSource::Admin }),
+            ),
             // Deny rather than revoke, so that a user with a password can't lose access by trying
             // SSO.
-            AccessDecision::Revoke(reason) if account.had_password || !uses_groups => AccessDecision::Deny(reason),
+            AccessDecision::Revoke(reason) if account.had_password || !uses_groups => {
+                AccessDecision::Deny(reason)
+            }
             _ => new_user_decision,
         }
     }
@@ -81,12 +89,17 @@ mod tests {
         had_password: false,
         link_until: None,
     };
-    const LEGACY_ACCOUNT: LocalAccount =
-        LocalAccount { link_until: Some(NOW.saturating_add(TimeDelta::MILLISECOND)), ..LOCAL_ACCOUNT };
+    const LEGACY_ACCOUNT: LocalAccount = LocalAccount {
+        link_until: Some(NOW.saturating_add(TimeDelta::MILLISECOND)),
+        ..LOCAL_ACCOUNT
+    };
 
     #[test]
     fn linking_requires_verified_email_or_transition_period() {
-        let policy = AccessPolicy { group_roles: vec![("dev".to_owned(), Role::Editor)], ..AccessPolicy::default() };
+        let policy = AccessPolicy {
+            group_roles: vec![("dev".to_owned(), Role::Editor)],
+            ..AccessPolicy::default()
+        };
         let editor = Allow(Membership { role: Role::Editor, source: RoleSource::Group });
         let keeps_role = |role| Allow(Membership { role, source: RoleSource::Admin });
         let not_linked = Deny(DenialReason::NotLinked);
@@ -101,7 +114,12 @@ mod tests {
             (&yes, &dev, LOCAL_ACCOUNT, editor),
             (&yes, &none, LOCAL_ACCOUNT, keeps_role(Role::Admin)),
             (&yes, &other, LOCAL_ACCOUNT, Deny(no_role)),
-            (&yes, &other, LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT }, keeps_role(Role::Owner)),
+            (
+                &yes,
+                &other,
+                LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT },
+                keeps_role(Role::Owner),
+            ),
             (&yes, &dev, LocalAccount { has_second_factor: true, ..LOCAL_ACCOUNT }, not_linked),
             (&none, &dev, LOCAL_ACCOUNT, not_linked),
             (&none, &dev, LEGACY_ACCOUNT, editor),

@@ -20,9 +20,9 @@ mod refusal;
 mod role;
 
 pub use caller::Caller;
-pub use claims::{EmailClaim, Claims, GroupsClaim, EmailVerification};
+pub use claims::{Claims, EmailClaim, EmailVerification, GroupsClaim};
 pub use linking::LocalAccount;
 pub use organisation::validate_organisation_name;
-pub use policy::{AccessDecision, Membership, AccessPolicy, RoleSource};
+pub use policy::{AccessDecision, AccessPolicy, Membership, RoleSource};
 pub use refusal::DenialReason;
 pub use role::{Role, UnknownRole};

@@ -8,7 +8,7 @@
 //! | Has a role assigned by an admin | Keeps that role |
 //! | Any other user | The default role, or no access |
 
-use super::{Claims, GroupsClaim, EmailVerification, DenialReason, Role};
+use super::{Claims, DenialReason, EmailVerification, GroupsClaim, Role};
 use crate::words::words;
 
 /// The `[oidc]` settings that control access.
@@ -59,7 +59,9 @@ impl AccessPolicy {
 
         match self.allows_domain(claims) {
             Some(false) => return AccessDecision::Revoke(DenialReason::DomainNotAllowed),
-            None if current.is_none() => return AccessDecision::Deny(DenialReason::DomainNotAllowed),
+            None if current.is_none() => {
+                return AccessDecision::Deny(DenialReason::DomainNotAllowed);
+            }
             // An existing member has already proved their domain, so inconclusive claims are
             // accepted.
             Some(true) | None => {}
@@ -77,9 +79,15 @@ impl AccessPolicy {
         };
         let source = current.map(|membership| membership.source);
         match (current, groups_error, self.default_role) {
-            (Some(membership), ..) if source == Some(RoleSource::Admin) => AccessDecision::Allow(membership),
-            (_, Some(reason), _) if source == Some(RoleSource::Group) => AccessDecision::Deny(reason),
-            (.., Some(role)) => AccessDecision::Allow(Membership { role, source: RoleSource::Default }),
+            (Some(membership), ..) if source == Some(RoleSource::Admin) => {
+                AccessDecision::Allow(membership)
+            }
+            (_, Some(reason), _) if source == Some(RoleSource::Group) => {
+                AccessDecision::Deny(reason)
+            }
+            (.., Some(role)) => {
+                AccessDecision::Allow(Membership { role, source: RoleSource::Default })
+            }
             (_, Some(reason), None) => AccessDecision::Deny(reason),
             (_, None, None) => AccessDecision::Revoke(DenialReason::NoRole),
         }
@@ -87,7 +95,11 @@ impl AccessPolicy {
 
     fn highest_group_role(&self, groups: &GroupsClaim) -> Option<Role> {
         let GroupsClaim::Listed(user_groups) = groups else { return None };
-        self.group_roles.iter().filter(|(group, _)| user_groups.contains(group)).map(|(_, role)| *role).max()
+        self.group_roles
+            .iter()
+            .filter(|(group, _)| user_groups.contains(group))
+            .map(|(_, role)| *role)
+            .max()
     }
 
     /// Returns whether the user's domain is allowed, or `None` if the claims neither prove an
@@ -102,7 +114,8 @@ impl AccessPolicy {
 
         let address = claims.email.as_ref()?;
         let (_, domain) = address.address.rsplit_once('@')?;
-        let is_allowed = !self.needs_hosted_domain && self.allowed_domains.iter().any(|allowed| allowed == domain);
+        let is_allowed = !self.needs_hosted_domain
+            && self.allowed_domains.iter().any(|allowed| allowed == domain);
         (!is_allowed || address.verification != EmailVerification::Unverified).then_some(is_allowed)
     }
 }
@@ -138,7 +151,11 @@ mod tests {
             (Some(Viewer), overage.clone(), Some(group(Admin)), Deny(DenialReason::TooManyGroups)),
             (None, overage, None, Deny(DenialReason::TooManyGroups)),
         ] {
-            let policy = AccessPolicy { group_roles: groups.clone(), default_role, ..AccessPolicy::default() };
+            let policy = AccessPolicy {
+                group_roles: groups.clone(),
+                default_role,
+                ..AccessPolicy::default()
+            };
             assert_eq!(
                 policy.evaluate(&parse_claims(raw_claims.clone()), current),
                 expected,
@@ -159,19 +176,29 @@ mod tests {
             ("ann@example.org", ["ops"], Revoke(DenialReason::DomainNotAllowed)),
         ] {
             let raw_claims = json!({ "email": email, "email_verified": false, "groups": groups });
-            assert_eq!(policy.evaluate(&parse_claims(raw_claims), Some(admin)), expected, "{email}");
+            assert_eq!(
+                policy.evaluate(&parse_claims(raw_claims), Some(admin)),
+                expected,
+                "{email}"
+            );
         }
     }
 
     #[test]
     fn google_account_requires_hosted_domain() {
         let allowed_domains = vec!["example.com".to_owned()];
-        let mut policy = AccessPolicy { allowed_domains, default_role: Some(Viewer), ..AccessPolicy::default() };
-        let is_allowed = |policy: &AccessPolicy, raw_claims| matches!(policy.evaluate(&parse_claims(raw_claims), None), Allow(_));
+        let mut policy =
+            AccessPolicy { allowed_domains, default_role: Some(Viewer), ..AccessPolicy::default() };
+        let is_allowed = |policy: &AccessPolicy, raw_claims| {
+            matches!(policy.evaluate(&parse_claims(raw_claims), None), Allow(_))
+        };
         let personal_account = json!({ "email": "ann@example.com", "email_verified": true });
         assert!(is_allowed(&policy, personal_account.clone()));
         assert!(!is_allowed(&policy, json!({ "email": "ann@not-example.com" })));
-        assert!(!is_allowed(&policy, json!({ "email": "ann@example.com", "email_verified": false })));
+        assert!(!is_allowed(
+            &policy,
+            json!({ "email": "ann@example.com", "email_verified": false })
+        ));
         assert!(!is_allowed(&policy, json!({ "email": "ann@example.com", "hd": "example.org" })));
 
         policy.needs_hosted_domain = true;

@@ -58,7 +58,8 @@ impl TotpSecret {
 /// Generates recovery codes, each of which can replace the authenticator for one sign-in.
 pub fn generate_recovery_codes(rng: &mut impl rand::Rng) -> Vec<String> {
     let mut generate_code = || {
-        let random_char = |_| char::from(RECOVERY_ALPHABET[rng.random_range(0..RECOVERY_ALPHABET.len())]);
+        let random_char =
+            |_| char::from(RECOVERY_ALPHABET[rng.random_range(0..RECOVERY_ALPHABET.len())]);
         (0..RECOVERY_CODE_LEN).map(random_char).collect::<String>()
     };
     (0..RECOVERY_CODE_COUNT).map(|_| generate_code()).collect()

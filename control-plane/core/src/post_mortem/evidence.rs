@@ -1,7 +1,7 @@
 //! Renders the evidence section, which compares a failed check and its response with a successful
 //! check.
 
-use super::markdown::{table_header, escape_inline, block_quote, table_row};
+use super::markdown::{block_quote, escape_inline, table_header, table_row};
 
 /// A failed check and a successful check, formatted for display.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,7 +20,11 @@ pub struct Evidence {
 impl Evidence {
     /// Returns the column headings for [`Self::facts`].
     pub fn columns(&self) -> [&'static str; 3] {
-        ["What", "Failed", if self.success_predates_failure { "Before the failure" } else { "Healthy" }]
+        [
+            "What",
+            "Failed",
+            if self.success_predates_failure { "Before the failure" } else { "Healthy" },
+        ]
     }
 }
 

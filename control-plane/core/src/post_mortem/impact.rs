@@ -1,6 +1,6 @@
 //! Renders the impact section: what failed, where and for how long.
 
-use super::markdown::{table_header, escape_inline, table_row};
+use super::markdown::{escape_inline, table_header, table_row};
 use super::{Event, PostMortemData};
 use crate::correlation::{RegionState, Scope};
 use crate::notification::reason_label;
@@ -74,7 +74,8 @@ fn render_status_changes(incident: &PostMortemData, now: Timestamp) -> String {
 
     let mut text =
         "### Verdict and scope\n\n".to_owned() + &table_header(["From", "Verdict", "Scope", "For"]);
-    let end_times = periods.iter().skip(1).map(|(at, ..)| *at).chain([incident.resolved_at.unwrap_or(now)]);
+    let end_times =
+        periods.iter().skip(1).map(|(at, ..)| *at).chain([incident.resolved_at.unwrap_or(now)]);
     for ((from, verdict, scope), until) in periods.iter().zip(end_times) {
         let verdict = escape_inline(verdict);
         let scope = escape_inline(scope);
@@ -100,7 +101,8 @@ fn render_regions(events: &[Event]) -> String {
             match region.state {
                 RegionState::Down | RegionState::Degraded => {
                     let since = region.since.unwrap_or(event.at);
-                    entry.failed_at = Some(entry.failed_at.map_or(since, |earliest| earliest.min(since)));
+                    entry.failed_at =
+                        Some(entry.failed_at.map_or(since, |earliest| earliest.min(since)));
                     entry.recovered_at = None;
                     entry.reasons.extend(region.reason.as_deref());
                     entry.message = region.message.as_deref().or(entry.message);
@@ -124,7 +126,8 @@ fn render_regions(events: &[Event]) -> String {
         let reasons: Vec<String> = impact.reasons.into_iter().map(reason_label).collect();
         let reason_list = escape_inline(&reasons.join(", "));
         let message = escape_inline(impact.message.unwrap_or_default());
-        text += &table_row([&escape_inline(region), &failed_at, &recovered_at, &reason_list, &message]);
+        text +=
+            &table_row([&escape_inline(region), &failed_at, &recovered_at, &reason_list, &message]);
     }
     text + "\n"
 }

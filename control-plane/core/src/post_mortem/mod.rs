@@ -13,7 +13,7 @@ mod markdown;
 use crate::correlation::RegionView;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
-use markdown::{table_header, escape_inline, block_quote, table_row};
+use markdown::{block_quote, escape_inline, table_header, table_row};
 
 pub use evidence::Evidence;
 
@@ -119,7 +119,11 @@ pub fn render(incident: &PostMortemData, now: Timestamp) -> String {
     text += &table_header(["Action", "Owner", "Due"]);
     text += &table_row(["", "", ""]);
 
-    text += &format!("\nIncident {}, as on record at {}.", escape_inline(&incident.id), format_utc(now));
+    text += &format!(
+        "\nIncident {}, as on record at {}.",
+        escape_inline(&incident.id),
+        format_utc(now)
+    );
     for section in &incident.truncated_sections {
         text += &format!(" There may be more {section} than are shown.");
     }
@@ -132,10 +136,12 @@ fn render_summary(incident: &PostMortemData, now: Timestamp) -> String {
     // Start with fixed text, because a Markdown line must never start with untrusted input.
     let separator = if escape_inline(kind) == "latency" { " in " } else { " " };
     let subject = format!("The {}{separator}{}", escape_inline(kind), escape_inline(name));
-    let target = incident.target.as_ref().map(|t| format!(" ({})", escape_inline(t))).unwrap_or_default();
+    let target =
+        incident.target.as_ref().map(|t| format!(" ({})", escape_inline(t))).unwrap_or_default();
     let status = impact::describe_status(&incident.verdict, &incident.scope);
     let duration = format_elapsed(incident.resolved_at.unwrap_or(now) - incident.started_at);
-    let worst_status = impact::describe_widest_outage(&incident.events).unwrap_or_else(|| status.clone());
+    let worst_status =
+        impact::describe_widest_outage(&incident.events).unwrap_or_else(|| status.clone());
 
     let mut text = match incident.resolved_at {
         Some(at) => format!(
@@ -163,12 +169,19 @@ fn render_summary(incident: &PostMortemData, now: Timestamp) -> String {
             " Before that, it failed in fewer regions than its quorum for {}",
             format_elapsed(below_quorum_for)
         ),
-        _ => format!(" It was detected after {}", format_elapsed(incident.opened_at - incident.started_at)),
+        _ => format!(
+            " It was detected after {}",
+            format_elapsed(incident.opened_at - incident.started_at)
+        ),
     };
 
     let is_delivered = |delivery: &&DeliveryRecord| delivery.state == "delivered";
-    let first_delivered_at =
-        incident.deliveries.iter().filter(is_delivered).filter_map(|delivery| delivery.settled_at).min();
+    let first_delivered_at = incident
+        .deliveries
+        .iter()
+        .filter(is_delivered)
+        .filter_map(|delivery| delivery.settled_at)
+        .min();
     match first_delivered_at {
         Some(at) => {
             let delay = format_elapsed(at - incident.started_at);
@@ -190,7 +203,12 @@ fn render_timeline(incident: &PostMortemData) -> String {
         "## Timeline\n\n".to_owned() + &table_header(["Time", "Event", "Verdict", "What happened"]);
     for event in &incident.events {
         let verdict = format!("{}, {}", escape_inline(&event.verdict), escape_inline(&event.scope));
-        text += &table_row([&format_utc(event.at), &escape_inline(&event.kind), &verdict, &escape_inline(&event.summary)]);
+        text += &table_row([
+            &format_utc(event.at),
+            &escape_inline(&event.kind),
+            &verdict,
+            &escape_inline(&event.summary),
+        ]);
     }
     text + "\n"
 }
@@ -205,18 +223,30 @@ fn render_deliveries(incident: &PostMortemData) -> String {
     for delivery in &incident.deliveries {
         let destination = match delivery.recipient.as_str() {
             "" => escape_inline(&delivery.channel),
-            recipient => format!("{}: {}", escape_inline(&delivery.channel), escape_inline(recipient)),
+            recipient => {
+                format!("{}: {}", escape_inline(&delivery.channel), escape_inline(recipient))
+            }
         };
         let event = incident.events.iter().find(|event| event.number == delivery.event_number);
         let event_at = event.map_or(delivery.created_at, |event| event.at);
         let (outcome, delay) = match (delivery.state.as_str(), delivery.settled_at) {
-            ("delivered", Some(at)) => (format!("delivered at {}", format_utc(at)), format_elapsed(at - event_at)),
+            ("delivered", Some(at)) => {
+                (format!("delivered at {}", format_utc(at)), format_elapsed(at - event_at))
+            }
             (state, _) => match &delivery.error {
-                Some(error) => (format!("{}: {}", escape_inline(state), escape_inline(error)), String::new()),
+                Some(error) => {
+                    (format!("{}: {}", escape_inline(state), escape_inline(error)), String::new())
+                }
                 None => (escape_inline(state), String::new()),
             },
         };
-        text += &table_row([&format_utc(delivery.created_at), &escape_inline(&delivery.kind), &destination, &outcome, &delay]);
+        text += &table_row([
+            &format_utc(delivery.created_at),
+            &escape_inline(&delivery.kind),
+            &destination,
+            &outcome,
+            &delay,
+        ]);
     }
     text + "\n"
 }
@@ -236,7 +266,8 @@ fn render_comments(incident: &PostMortemData) -> String {
 
 fn render_group(incident: &PostMortemData) -> String {
     let Some(group) = &incident.group else { return String::new() };
-    let mut text = format!("## Shared cause\n\nShared with others: {}\n\n", escape_inline(&group.summary));
+    let mut text =
+        format!("## Shared cause\n\nShared with others: {}\n\n", escape_inline(&group.summary));
     text += &table_header(["Incident", "State", "Scope", "Began", "Ended"]);
     for member in &group.members {
         let ended = member.resolved_at.map(format_utc).unwrap_or_default();

@@ -31,7 +31,8 @@ pub(super) static FAMILIES: [MetricFamily; 12] = [
         name: "probe_measurement",
         help: "A number that the monitor measures in the answer.",
         values: |sample| {
-            sample.measurements
+            sample
+                .measurements
                 .iter()
                 .map(|(name, value)| (Some(("name", name)), Some(value)))
                 .collect()
@@ -50,7 +51,9 @@ pub(super) static FAMILIES: [MetricFamily; 12] = [
     MetricFamily {
         name: "probe_ip_protocol",
         help: "4 or 6, the version of IP that was used.",
-        values: |sample| single_value(sample.address.map(|address| if address.is_ipv6() { 6.0 } else { 4.0 })),
+        values: |sample| {
+            single_value(sample.address.map(|address| if address.is_ipv6() { 6.0 } else { 4.0 }))
+        },
     },
     MetricFamily {
         name: "probe_http_duration_seconds",
@@ -70,7 +73,9 @@ pub(super) static FAMILIES: [MetricFamily; 12] = [
     MetricFamily {
         name: "probe_http_ssl",
         help: "Whether the last answer came over TLS.",
-        values: |sample| http_only_value(sample, || bool_to_gauge(sample.is_tls && sample.status.is_some())),
+        values: |sample| {
+            http_only_value(sample, || bool_to_gauge(sample.is_tls && sample.status.is_some()))
+        },
     },
     MetricFamily {
         name: "probe_ssl_earliest_cert_expiry",
@@ -104,7 +109,9 @@ fn http_phases(sample: &ProbeSample) -> Vec<LabelledValue<'_>> {
         ("processing", phases.processing),
         ("transfer", phases.transfer),
     ];
-    durations.map(|(phase, duration)| (Some(("phase", phase)), Some(seconds_or_zero(duration)))).into()
+    durations
+        .map(|(phase, duration)| (Some(("phase", phase)), Some(seconds_or_zero(duration))))
+        .into()
 }
 
 fn icmp_phases(sample: &ProbeSample) -> Vec<LabelledValue<'_>> {
@@ -112,7 +119,9 @@ fn icmp_phases(sample: &ProbeSample) -> Vec<LabelledValue<'_>> {
         return Vec::new();
     }
     let durations = [("resolve", sample.phases.resolve), ("rtt", sample.phases.processing)];
-    durations.map(|(phase, duration)| (Some(("phase", phase)), Some(seconds_or_zero(duration)))).into()
+    durations
+        .map(|(phase, duration)| (Some(("phase", phase)), Some(seconds_or_zero(duration))))
+        .into()
 }
 
 fn bool_to_gauge(value: bool) -> f64 {

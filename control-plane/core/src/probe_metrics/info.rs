@@ -16,14 +16,20 @@ impl Gauge {
     }
 
     pub fn add(&mut self, labels: &[(&str, &str)], value: f64) {
-        let labels: Vec<_> =
-            labels.iter().map(|(name, value)| format!("{name}=\"{}\"", escape_label_value(value))).collect();
+        let labels: Vec<_> = labels
+            .iter()
+            .map(|(name, value)| format!("{name}=\"{}\"", escape_label_value(value)))
+            .collect();
         self.text += &format!("{}{{{}}} {value}\n", self.name, labels.join(","));
     }
 
     /// Adds an info series with the value 1. User labels are prefixed and sanitised, so
     /// `cost-centre` becomes `label_cost_centre`.
-    pub fn add_info(&mut self, fixed_labels: &[(&str, &str)], user_labels: &BTreeMap<String, String>) {
+    pub fn add_info(
+        &mut self,
+        fixed_labels: &[(&str, &str)],
+        user_labels: &BTreeMap<String, String>,
+    ) {
         let mut sanitised = BTreeMap::new();
         for (name, value) in user_labels {
             let mut name =

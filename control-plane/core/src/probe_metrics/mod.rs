@@ -68,7 +68,11 @@ impl ProbeSample {
 
         let Details { http, tls, measurements, .. } = result.details.unwrap_or_default();
         Some(Self {
-            labels: format!("monitor=\"{}\",region=\"{}\"", escape_label_value(monitor), escape_label_value(region)),
+            labels: format!(
+                "monitor=\"{}\",region=\"{}\"",
+                escape_label_value(monitor),
+                escape_label_value(region)
+            ),
             kind: result.kind,
             is_success,
             success_ratio: result.success_ratio,
@@ -79,7 +83,9 @@ impl ProbeSample {
             http_version: http.and_then(|http| http.version.parse().ok()),
             is_tls: tls.is_some(),
             measurements,
-            certificate_expires_s: tls.map(|tls| tls.chain_expires_s).or(result.certificate_expires_s),
+            certificate_expires_s: tls
+                .map(|tls| tls.chain_expires_s)
+                .or(result.certificate_expires_s),
         })
     }
 }
@@ -94,7 +100,8 @@ fn escape_label_value(text: &str) -> String {
 /// in three regions produce about 50 MB.
 pub fn encode_samples(samples: Vec<ProbeSample>) -> impl Iterator<Item = String> + Send + 'static {
     let chunk_count = samples.len().div_ceil(CHUNK_SIZE).max(1);
-    let chunks = FAMILIES.iter().flat_map(move |family| (0..chunk_count).map(move |chunk| (family, chunk)));
+    let chunks =
+        FAMILIES.iter().flat_map(move |family| (0..chunk_count).map(move |chunk| (family, chunk)));
 
     chunks.map(move |(family, chunk)| {
         let mut text = String::new();
@@ -111,7 +118,11 @@ pub fn encode_samples(samples: Vec<ProbeSample>) -> impl Iterator<Item = String>
                 let _written = match label {
                     None => writeln!(text, "{name}{{{labels}}} {value}"),
                     Some((key, label_value)) => {
-                        writeln!(text, "{name}{{{labels},{key}=\"{}\"}} {value}", escape_label_value(label_value))
+                        writeln!(
+                            text,
+                            "{name}{{{labels},{key}=\"{}\"}} {value}",
+                            escape_label_value(label_value)
+                        )
                     }
                 };
             }
@@ -182,7 +193,8 @@ mod tests {
 
     #[test]
     fn each_family_is_declared_once_across_chunks() {
-        let sample = ProbeSample::new("shop", "eu-west", probe_result(Outcome::Ok)).expect("a reading");
+        let sample =
+            ProbeSample::new("shop", "eu-west", probe_result(Outcome::Ok)).expect("a reading");
         let text: String = encode_samples(vec![sample; 2 * CHUNK_SIZE + 1]).collect();
         let mut names: Vec<_> =
             text.lines().filter_map(|line| line.strip_prefix("# TYPE ")).collect();

@@ -20,7 +20,12 @@ impl<K: Ord + Copy> MemoryBudget<K> {
     }
 
     /// Reserves `bytes` for `owner`, whose total reservation may not exceed `owner_limit`.
-    pub fn try_reserve(&mut self, owner: K, bytes: usize, owner_limit: usize) -> Result<(), BudgetExhausted> {
+    pub fn try_reserve(
+        &mut self,
+        owner: K,
+        bytes: usize,
+        owner_limit: usize,
+    ) -> Result<(), BudgetExhausted> {
         let reserved = self.reserved.get(&owner).copied().unwrap_or(0).saturating_add(bytes);
         if reserved > owner_limit || bytes > self.available {
             return Err(BudgetExhausted);

@@ -8,5 +8,5 @@
 mod buckets;
 mod budget;
 
-pub use buckets::{TokenBuckets, Rate};
-pub use budget::{MemoryBudget, BudgetExhausted};
+pub use buckets::{Rate, TokenBuckets};
+pub use budget::{BudgetExhausted, MemoryBudget};

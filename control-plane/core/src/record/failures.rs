@@ -5,7 +5,7 @@
 //! incident open until the backlog has arrived.
 
 use super::repair::overlaps;
-use super::{RecomputeCause, ExistingIncident, Outage, IncidentRepair, Window};
+use super::{ExistingIncident, IncidentRepair, Outage, RecomputeCause, Window};
 use crate::correlation::{Evaluation, RegionState};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
@@ -31,7 +31,8 @@ impl FailureFinder {
     /// Processes an evaluation that takes effect at time `at`.
     pub(super) fn observe(&mut self, evaluation: &Evaluation, at: Timestamp) {
         let was_failing = !self.failing.is_empty();
-        let is_still_assigned = |name: &String| evaluation.regions.iter().any(|view| view.region == *name);
+        let is_still_assigned =
+            |name: &String| evaluation.regions.iter().any(|view| view.region == *name);
         self.failing.retain(is_still_assigned);
 
         let mut has_recovered = false;
@@ -64,14 +65,17 @@ pub fn end_time_repairs(
     let repair = |incident: &ExistingIncident| {
         let is_warning = incident.last_down_at.is_none() && !incident.flaps && !incident.is_rate;
         let ended_at = incident.ended_at.filter(|_| is_warning)?;
-        let is_local_in_window = cause != RecomputeCause::Upgrade && incident.is_local && ended_at <= window.range.end;
-        let overlaps_late_outage = cause == RecomputeCause::LateResults && outages.iter().any(|outage| overlaps(incident, outage));
+        let is_local_in_window =
+            cause != RecomputeCause::Upgrade && incident.is_local && ended_at <= window.range.end;
+        let overlaps_late_outage = cause == RecomputeCause::LateResults
+            && outages.iter().any(|outage| overlaps(incident, outage));
 
         let last_failure = failures.iter().rfind(|failure| failure.started_at < ended_at)?;
         let is_earlier =
             |at: &Timestamp| (incident.started_at + TimeDelta::MILLISECOND..ended_at).contains(at);
         let recovered_at = Some(last_failure.ended_at.filter(is_earlier)?);
-        let span = IncidentRepair::UpdateSpan { incident_id: incident.id, started_at: None, recovered_at };
+        let span =
+            IncidentRepair::UpdateSpan { incident_id: incident.id, started_at: None, recovered_at };
         (is_local_in_window || overlaps_late_outage).then_some(span)
     };
     incidents.iter().filter_map(repair).collect()

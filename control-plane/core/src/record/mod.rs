@@ -39,7 +39,9 @@ pub use failures::{RegionFailure, end_time_repairs};
 pub use rates::may_have_failure_rate;
 pub use repair::{ExistingIncident, IncidentRepair, plan_repairs};
 pub use rewrite::{Correction, HistoryRewrite, plan_rewrite};
-pub use window::{RecomputeCause, MAX_RESOLUTION_DELAY, LATE_RESULT_THRESHOLD, RecomputeRequest, Window};
+pub use window::{
+    LATE_RESULT_THRESHOLD, MAX_RESOLUTION_DELAY, RecomputeCause, RecomputeRequest, Window,
+};
 
 /// The verdict history for a time range.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -85,7 +87,8 @@ impl Outage {
     ///
     /// Brief overlaps are excluded, because their recovery notification would be misleading.
     pub fn is_notifiable(&self) -> bool {
-        !self.is_brief && self.ended_at.is_none_or(|end| end - self.started_at >= MIN_NOTIFIABLE_OUTAGE)
+        !self.is_brief
+            && self.ended_at.is_none_or(|end| end - self.started_at >= MIN_NOTIFIABLE_OUTAGE)
     }
 }
 
@@ -95,7 +98,11 @@ impl Outage {
 /// stored verdicts for the same period. The stored verdicts provide the state before the first
 /// check, and the verdicts that aren't derived from checks (heartbeat monitors and the `agree`
 /// rule).
-pub fn compute_history(mut history: History, stored: &[VerdictChange], window: &Window) -> VerdictHistory {
+pub fn compute_history(
+    mut history: History,
+    stored: &[VerdictChange],
+    window: &Window,
+) -> VerdictHistory {
     let checks = region::take_checks(&mut history, &window.read_range);
     let proven_abilities: Vec<RegionAbility> =
         checks.iter().flat_map(|(id, checks)| region::proven_abilities(*id, checks)).collect();
@@ -104,7 +111,10 @@ pub fn compute_history(mut history: History, stored: &[VerdictChange], window: &
     let initial_verdict = verdict_at(stored, window.read_range.start);
     let rates = rates::FailureRateTimeline::from_checks(&history, &checks);
     let states = checks.into_iter().map(|(region_id, checks)| {
-        (region_id, region::compute_transitions(&history, region_id, checks, initial_verdict, window))
+        (
+            region_id,
+            region::compute_transitions(&history, region_id, checks, initial_verdict, window),
+        )
     });
     sweep::compute_verdicts(&history, (&states.collect(), &rates), stored, window)
 }

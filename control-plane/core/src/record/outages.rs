@@ -4,7 +4,7 @@ use super::Outage;
 use super::region::{TransitionsByRegion, transitions_until};
 use super::window::interval;
 use crate::correlation::{Evaluation, RegionState, RegionView, Thresholds, Verdict};
-use crate::recovery::{ResolutionOutcome, ClosureReason, FailedRegion, Proof};
+use crate::recovery::{ClosureReason, FailedRegion, Proof, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -38,9 +38,12 @@ impl<'a> OutageFinder<'a> {
     /// being checked.
     pub(super) fn observe(&mut self, current: Option<(&MonitorSpec, Evaluation)>, at: Timestamp) {
         self.has_recovered |= self.resolves_at.is_some_and(|resolves_at| resolves_at <= at);
-        let healthy = current.as_ref().filter(|(_, evaluation)| evaluation.verdict == Verdict::Up && evaluation.down == 0);
-        self.resolves_at =
-            healthy.map(|(spec, _)| self.resolves_at.unwrap_or(at.saturating_add(max_recovery_time(spec))));
+        let healthy = current
+            .as_ref()
+            .filter(|(_, evaluation)| evaluation.verdict == Verdict::Up && evaluation.down == 0);
+        self.resolves_at = healthy.map(|(spec, _)| {
+            self.resolves_at.unwrap_or(at.saturating_add(max_recovery_time(spec)))
+        });
 
         let is_up = |region: &RegionView| region.state == RegionState::Up;
         let is_all_up = healthy.is_some_and(|(_, evaluation)| evaluation.regions.iter().all(is_up));
@@ -48,10 +51,12 @@ impl<'a> OutageFinder<'a> {
             last.all_up_at.get_or_insert(at);
         }
 
-        let is_down = current.as_ref().is_some_and(|(_, evaluation)| evaluation.verdict == Verdict::Down);
+        let is_down =
+            current.as_ref().is_some_and(|(_, evaluation)| evaluation.verdict == Verdict::Down);
         self.down_until = (!is_down).then(|| self.down_until.unwrap_or(at));
         if let Some((_, evaluation)) = current.as_ref().filter(|_| is_down) {
-            self.failed_regions = FailedRegion::filter_by_state(&evaluation.regions, &[RegionState::Down]);
+            self.failed_regions =
+                FailedRegion::filter_by_state(&evaluation.regions, &[RegionState::Down]);
         }
 
         let open_outage = self.outages.last_mut().filter(|outage| outage.ended_at.is_none());
@@ -68,9 +73,14 @@ impl<'a> OutageFinder<'a> {
                 });
             }
             (Some(outage), Some((_, evaluation))) if evaluation.verdict == Verdict::Down => {
-                outage.worst = std::cmp::max_by_key(evaluation, outage.worst.clone(), |candidate| candidate.down);
+                outage.worst =
+                    std::cmp::max_by_key(evaluation, outage.worst.clone(), |candidate| {
+                        candidate.down
+                    });
             }
-            (Some(outage), Some((spec, evaluation))) if !may_be_down(outage, &evaluation, self.states, at) => {
+            (Some(outage), Some((spec, evaluation)))
+                if !may_be_down(outage, &evaluation, self.states, at) =>
+            {
                 // With one region offline, the verdict is briefly unknown while the other regions
                 // recover in turn. Don't count that gap as part of the outage.
                 let interval = interval(spec);
@@ -78,7 +88,10 @@ impl<'a> OutageFinder<'a> {
                 outage.is_brief = end - outage.started_at < interval;
                 outage.ended_at = Some(end);
                 let proof = Proof::from_regions(&self.failed_regions, &evaluation.regions);
-                outage.end = Some(proof.map_or(ResolutionOutcome::Unrecovered(ClosureReason::QuorumRaised), ResolutionOutcome::Recovered));
+                outage.end = Some(proof.map_or(
+                    ResolutionOutcome::Unrecovered(ClosureReason::QuorumRaised),
+                    ResolutionOutcome::Recovered,
+                ));
             }
             (Some(outage), None) => {
                 (outage.ended_at, outage.end) =
@@ -96,13 +109,21 @@ fn max_recovery_time(spec: &MonitorSpec) -> TimeDelta {
 
 /// Returns `true` if a quorum of regions either is down, or was down when its data stopped during
 /// the outage.
-fn may_be_down(outage: &Outage, evaluation: &Evaluation, states: &TransitionsByRegion, at: Timestamp) -> bool {
+fn may_be_down(
+    outage: &Outage,
+    evaluation: &Evaluation,
+    states: &TransitionsByRegion,
+    at: Timestamp,
+) -> bool {
     let was_down = |region: &&RegionView| {
         let transitions = transitions_until(states, region.region_id, at);
-        let last_known = transitions.iter().rposition(|transition| transition.state != RegionState::Unknown);
+        let last_known =
+            transitions.iter().rposition(|transition| transition.state != RegionState::Unknown);
         last_known.is_some_and(|index| {
             transitions[index].state == RegionState::Down
-                && transitions.get(index + 1).is_none_or(|data_loss| data_loss.at >= outage.started_at)
+                && transitions
+                    .get(index + 1)
+                    .is_none_or(|data_loss| data_loss.at >= outage.started_at)
         })
     };
     evaluation.verdict == Verdict::Unknown

@@ -35,13 +35,17 @@ struct FailureRatePeriod {
 }
 
 impl FailureRateTimeline {
-    pub(super) fn from_checks(history: &History, checks: &BTreeMap<RegionId, Vec<RevisionCheck>>) -> Self {
+    pub(super) fn from_checks(
+        history: &History,
+        checks: &BTreeMap<RegionId, Vec<RevisionCheck>>,
+    ) -> Self {
         let mut rates = Self::default();
         if !checks.values().flatten().any(|(_, check)| check.outcome == Outcome::Fail) {
             return rates;
         }
 
-        let all_checks = checks.iter().flat_map(|(id, checks)| checks.iter().map(move |check| (*id, check)));
+        let all_checks =
+            checks.iter().flat_map(|(id, checks)| checks.iter().map(move |check| (*id, check)));
         let mut all_checks: Vec<(RegionId, &RevisionCheck)> = all_checks.collect();
         all_checks.sort_by_key(|(_, (_, check))| check.started_at);
 
@@ -70,8 +74,11 @@ impl FailureRateTimeline {
     fn update_rate(&mut self, recent: &RecentChecks, at: Timestamp) {
         let previous = self.changes.last().and_then(|(_, rate)| rate.as_ref());
         let current = recent.active_rate();
-        let is_unchanged = current == previous.map(|rate| (&rate.affected_regions, rate.state, rate.since));
-        if is_unchanged && previous.is_none_or(|rate| rate.undecided_regions == recent.undecided_regions()) {
+        let is_unchanged =
+            current == previous.map(|rate| (&rate.affected_regions, rate.state, rate.since));
+        if is_unchanged
+            && previous.is_none_or(|rate| rate.undecided_regions == recent.undecided_regions())
+        {
             return;
         }
 
@@ -104,13 +111,17 @@ impl FailureRateTimeline {
     /// Returns the times at which a failure rate may change a region's state.
     pub(super) fn change_times(&self) -> impl Iterator<Item = Timestamp> {
         let outages = self.outages.values().flatten().filter(|_| !self.changes.is_empty());
-        self.changes.iter().map(|(at, _)| *at).chain(outages.flat_map(|outage| [outage.start, outage.end]))
+        self.changes
+            .iter()
+            .map(|(at, _)| *at)
+            .chain(outages.flat_map(|outage| [outage.start, outage.end]))
     }
 
     /// Overrides a region's state with the failure rate in effect at time `at`, unless the region
     /// has no data.
     pub(super) fn apply(&self, view: RegionView, at: Timestamp) -> RegionView {
-        let earlier_changes = &self.changes[..self.changes.partition_point(|(since, _)| *since <= at)];
+        let earlier_changes =
+            &self.changes[..self.changes.partition_point(|(since, _)| *since <= at)];
         let Some((region_id, (_, Some(rate)))) = view.region_id.zip(earlier_changes.last()) else {
             return view;
         };
@@ -119,8 +130,12 @@ impl FailureRateTimeline {
         }
 
         let mut outages = self.outages.get(&region_id).into_iter().flatten();
-        let is_outage = view.state == RegionState::Down && outages.any(|outage| outage.contains(&at));
-        if is_outage || view.state == RegionState::Unknown || !rate.affected_regions.contains(&region_id) {
+        let is_outage =
+            view.state == RegionState::Down && outages.any(|outage| outage.contains(&at));
+        if is_outage
+            || view.state == RegionState::Unknown
+            || !rate.affected_regions.contains(&region_id)
+        {
             return view;
         }
 
@@ -139,7 +154,8 @@ impl FailureRateTimeline {
 
 fn rule_at(history: &History, at: Timestamp) -> Option<FailureRateRule> {
     let spec = &history.revision_at(at).filter(|revision| revision.spec.enabled)?.spec;
-    let voters = history.regions_at(spec, at).into_iter().filter(|region| region.vote_exclusion.is_none());
+    let voters =
+        history.regions_at(spec, at).into_iter().filter(|region| region.vote_exclusion.is_none());
     FailureRateRule::new(spec, &voters.map(|region| region.id).collect::<Vec<_>>())
 }
 
@@ -148,7 +164,11 @@ fn rule_at(history: &History, at: Timestamp) -> Option<FailureRateRule> {
 ///
 /// This is the case if a region failed briefly or more than once, or if a `stored` verdict is
 /// degraded. Any failure qualifies if the live verdict didn't see it in time.
-pub fn may_have_failure_rate(history: &History, stored: &[VerdictChange], cause: RecomputeCause) -> bool {
+pub fn may_have_failure_rate(
+    history: &History,
+    stored: &[VerdictChange],
+    cause: RecomputeCause,
+) -> bool {
     let mut checks_by_region: BTreeMap<RegionId, Vec<&CheckReport>> = BTreeMap::new();
     for arrival in &history.arrivals {
         checks_by_region.entry(arrival.region_id).or_default().extend(arrival.report.as_check());
@@ -157,13 +177,17 @@ pub fn may_have_failure_rate(history: &History, stored: &[VerdictChange], cause:
     let is_intermittent = |checks: &mut Vec<&CheckReport>| {
         checks.sort_by_key(|check| check.started_at);
         let is_failure = |check: &CheckReport| check.outcome == Outcome::Fail;
-        let runs = checks.chunk_by(|a, b| is_failure(a) == is_failure(b)).filter(|run| is_failure(run[0]));
+        let runs =
+            checks.chunk_by(|a, b| is_failure(a) == is_failure(b)).filter(|run| is_failure(run[0]));
         let lengths: Vec<usize> = runs.map(<[_]>::len).collect();
         lengths.len() > 1
-            || lengths.first().is_some_and(|length| *length < 4 || cause != RecomputeCause::StateChange)
+            || lengths
+                .first()
+                .is_some_and(|length| *length < 4 || cause != RecomputeCause::StateChange)
     };
 
-    let is_enabled = history.revisions.iter().any(|revision| revision.spec.policy.failure_rate.0.is_some());
+    let is_enabled =
+        history.revisions.iter().any(|revision| revision.spec.policy.failure_rate.0.is_some());
     let is_degraded = stored.iter().any(|(_, verdict)| *verdict == Some(Verdict::Degraded));
     is_enabled && (is_degraded || checks_by_region.values_mut().any(is_intermittent))
 }

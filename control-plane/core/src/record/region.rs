@@ -6,8 +6,8 @@
 
 use super::window::{Window, interval};
 use crate::correlation::{
-    CheckReport, DISTRUSTED, LatestCheck, RegionState, AGENT_OFFLINE, SlotReport, StateRow, StreakCounter,
-    Thresholds, Verdict, can_check_target,
+    AGENT_OFFLINE, CheckReport, DISTRUSTED, LatestCheck, RegionState, SlotReport, StateRow,
+    StreakCounter, Thresholds, Verdict, can_check_target,
 };
 use crate::history::{History, RegionAbility, Revision};
 use crate::ids::RegionId;
@@ -37,7 +37,11 @@ pub(super) struct Transition {
 pub(super) type TransitionsByRegion = BTreeMap<RegionId, Vec<Transition>>;
 
 /// Returns a region's transitions up to and including time `at`.
-pub(super) fn transitions_until(states: &TransitionsByRegion, region_id: Option<RegionId>, at: Timestamp) -> &[Transition] {
+pub(super) fn transitions_until(
+    states: &TransitionsByRegion,
+    region_id: Option<RegionId>,
+    at: Timestamp,
+) -> &[Transition] {
     let transitions = region_id.and_then(|id| states.get(&id)).map_or(&[][..], Vec::as_slice);
     &transitions[..transitions.partition_point(|transition| transition.at <= at)]
 }
@@ -60,13 +64,19 @@ pub(super) fn take_checks(
     for success_run in &history.successes {
         let mut assignments = history.assignments.iter();
         let assignment = assignments.rfind(|assignment| {
-            (assignment.region_id, assignment.revision) == (success_run.region_id, success_run.revision)
+            (assignment.region_id, assignment.revision)
+                == (success_run.region_id, success_run.revision)
                 && assignment.first_slot <= success_run.first_slot
         });
         let Some(slots) = assignment.map(|assignment| assignment.slots) else { continue };
-        let first_slot = success_run.first_slot.max(slots.first_after(read_range.start - TimeDelta::MILLISECOND));
-        let last_slot = success_run.last_slot.min(slots.first_after(read_range.end - TimeDelta::MILLISECOND) - 1);
-        let checks = (first_slot..=last_slot).map(|slot| (success_run.revision, successful_check(slots.due_at(slot))));
+        let first_slot = success_run
+            .first_slot
+            .max(slots.first_after(read_range.start - TimeDelta::MILLISECOND));
+        let last_slot = success_run
+            .last_slot
+            .min(slots.first_after(read_range.end - TimeDelta::MILLISECOND) - 1);
+        let checks = (first_slot..=last_slot)
+            .map(|slot| (success_run.revision, successful_check(slots.due_at(slot))));
         checks_by_region.entry(success_run.region_id).or_default().extend(checks);
     }
 
@@ -86,7 +96,10 @@ fn successful_check(started_at: Timestamp) -> CheckReport {
 }
 
 /// Returns, for each revision, the first check that proves the region can check the target.
-pub(super) fn proven_abilities(region_id: RegionId, checks: &[RevisionCheck]) -> Vec<RegionAbility> {
+pub(super) fn proven_abilities(
+    region_id: RegionId,
+    checks: &[RevisionCheck],
+) -> Vec<RegionAbility> {
     let mut first_proven_at: BTreeMap<i64, Timestamp> = BTreeMap::new();
     for (revision, check) in checks {
         if can_check_target(check.outcome, check.reason.as_deref()) == Some(true) {
@@ -113,15 +126,19 @@ pub(super) fn compute_transitions(
     window: &Window,
 ) -> Vec<Transition> {
     let transitions = Vec::new();
-    let mut timeline = RegionTimeline { history, region_id, last_check: None, row: None, transitions };
-    if let (Some(verdict), Some(revision)) = (initial_verdict, history.revision_at(window.read_range.start)) {
+    let mut timeline =
+        RegionTimeline { history, region_id, last_check: None, row: None, transitions };
+    if let (Some(verdict), Some(revision)) =
+        (initial_verdict, history.revision_at(window.read_range.start))
+    {
         timeline.seed(revision, verdict, window.read_range.start - TimeDelta::MILLISECOND);
     }
 
     for (revision_number, mut check) in checks {
         let at = check.started_at;
         if check.outcome == Outcome::Fail && history.is_region_distrusted(region_id, at) {
-            (check.outcome, check.reason) = (Outcome::Unsupported, Some(DISTRUSTED_FAILURE_REASON.to_owned()));
+            (check.outcome, check.reason) =
+                (Outcome::Unsupported, Some(DISTRUSTED_FAILURE_REASON.to_owned()));
         }
         if let Some(revision) = effective_revision(history, (region_id, revision_number), at) {
             timeline.add_check(revision, check);
@@ -143,11 +160,15 @@ pub(super) fn effective_revision(
 ) -> Option<&Revision> {
     let checked = history.revision(revision_number)?;
     let latest = history.revisions.iter().rfind(|revision| revision.created_at <= at);
-    let Some(newer) = latest.filter(|revision| revision.number > revision_number) else { return Some(checked) };
+    let Some(newer) = latest.filter(|revision| revision.number > revision_number) else {
+        return Some(checked);
+    };
 
     let spec = &newer.spec;
-    let mut listed_regions = history.regions.iter().filter(|region| spec.regions.contains(&region.name));
-    let has_region = spec.runs_in_all_regions() || listed_regions.any(|region| region.id == region_id);
+    let mut listed_regions =
+        history.regions.iter().filter(|region| spec.regions.contains(&region.name));
+    let has_region =
+        spec.runs_in_all_regions() || listed_regions.any(|region| region.id == region_id);
     let is_running = !newer.deleted && spec.enabled;
     (is_running && has_region && spec.has_same_target(&checked.spec)).then_some(newer)
 }
@@ -200,7 +221,8 @@ impl<'a> RegionTimeline<'a> {
         let slot = check.slot;
         let started_at = check.started_at;
         let thresholds = Thresholds::from_spec(&revision.spec);
-        let mut counter = StreakCounter::new(revision.number, thresholds, self.row.take(), previous_check);
+        let mut counter =
+            StreakCounter::new(revision.number, thresholds, self.row.take(), previous_check);
         counter.record(&SlotReport::Check(CheckReport { confirmation: None, ..check }), started_at);
         self.row = counter.into_row();
         self.last_check = Some((LatestCheck { slot, started_at }, revision));
@@ -211,16 +233,28 @@ impl<'a> RegionTimeline<'a> {
             let at = row.and_then(|row| row.since).unwrap_or(started_at);
             let (reason, message) =
                 row.map(|row| (row.reason.clone(), row.message.clone())).unzip();
-            let reason =
-                reason.flatten().map(|reason| if reason == DISTRUSTED_FAILURE_REASON { DISTRUSTED.into() } else { reason });
+            let reason = reason.flatten().map(|reason| {
+                if reason == DISTRUSTED_FAILURE_REASON { DISTRUSTED.into() } else { reason }
+            });
             let failure = row.and_then(|row| row.failure.clone());
-            self.push_transition(Transition { at, state, reason, message: message.flatten(), failure });
+            self.push_transition(Transition {
+                at,
+                state,
+                reason,
+                message: message.flatten(),
+                failure,
+            });
         }
     }
 
     /// Carries the state over to a new revision. As with the live verdict, the new revision's first
     /// success is enough to end an outage.
-    fn switch_revision(&mut self, revision: &Revision, last: LatestCheck, check: &CheckReport) -> Option<LatestCheck> {
+    fn switch_revision(
+        &mut self,
+        revision: &Revision,
+        last: LatestCheck,
+        check: &CheckReport,
+    ) -> Option<LatestCheck> {
         let is_success = matches!(check.outcome, Outcome::Ok | Outcome::Degraded);
         if is_success && self.state() != RegionState::Up {
             self.finish_recovery();
@@ -266,7 +300,11 @@ impl<'a> RegionTimeline<'a> {
     }
 
     fn first_revocation_in(&self, range: Range<Timestamp>) -> Option<Timestamp> {
-        let revocations = self.history.revocations.iter().filter(|revocation| revocation.region_id == self.region_id);
+        let revocations = self
+            .history
+            .revocations
+            .iter()
+            .filter(|revocation| revocation.region_id == self.region_id);
         revocations.map(|revocation| revocation.from).filter(|at| range.contains(at)).min()
     }
 

@@ -1,7 +1,7 @@
 //! Reconciles incidents with the verdict history, so that each outage has an incident with the same
 //! time span.
 
-use super::{RecomputeCause, Outage, Window};
+use super::{Outage, RecomputeCause, Window};
 use crate::ids::IncidentId;
 use crate::recovery::ResolutionOutcome;
 use crate::time::Timestamp;
@@ -33,7 +33,11 @@ pub enum IncidentRepair<'a> {
     /// Creates an incident for a finished outage that has none.
     CreateMissing(&'a Outage),
     /// Corrects an incident's start and recovery times, where the history establishes them.
-    UpdateSpan { incident_id: IncidentId, started_at: Option<Timestamp>, recovered_at: Option<Timestamp> },
+    UpdateSpan {
+        incident_id: IncidentId,
+        started_at: Option<Timestamp>,
+        recovered_at: Option<Timestamp>,
+    },
     /// Resolves the open incident at a recovery that the live verdict missed, and opens a new
     /// incident for `next`.
     Split { recovered_at: Timestamp, end: ResolutionOutcome, next: &'a Outage },
@@ -55,7 +59,8 @@ pub fn plan_repairs<'a>(
     for incident in incidents.iter().filter(|incident| !incident.is_rate) {
         let matched = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
         let matched: Vec<&Outage> = matched.map(|(outage, _)| outage).collect();
-        let (earlier, retained) = matched.split_at(notified_outage_index(incident, &matched, window, cause));
+        let (earlier, retained) =
+            matched.split_at(notified_outage_index(incident, &matched, window, cause));
         repairs.extend(repairs_for_incident(incident, retained, window, cause));
         repairs.extend(earlier.iter().copied().map(IncidentRepair::CreateMissing));
     }
@@ -63,11 +68,17 @@ pub fn plan_repairs<'a>(
     let is_missing = |(outage, owner): &(&Outage, &Option<IncidentId>)| {
         // A brief overlap of regional failures is already reported by the incident below the
         // quorum.
-        let already_reported = (!is_late && !outage.is_notifiable()) || outage.worst.is_failure_rate();
+        let already_reported =
+            (!is_late && !outage.is_notifiable()) || outage.worst.is_failure_rate();
         // The live verdict may have treated the outage as part of a failure rate incident.
-        let covers_outage = |incident: &ExistingIncident| already_reported || (incident.is_rate && !is_late);
-        let is_covered = incidents.iter().any(|incident| covers_outage(incident) && overlaps(incident, outage));
-        owner.is_none() && outage.ended_at.is_some() && !is_covered && cause != RecomputeCause::Upgrade
+        let covers_outage =
+            |incident: &ExistingIncident| already_reported || (incident.is_rate && !is_late);
+        let is_covered =
+            incidents.iter().any(|incident| covers_outage(incident) && overlaps(incident, outage));
+        owner.is_none()
+            && outage.ended_at.is_some()
+            && !is_covered
+            && cause != RecomputeCause::Upgrade
     };
 
     let missing = outages.iter().zip(&owners).filter(is_missing);
@@ -85,8 +96,9 @@ fn notified_outage_index(
     window: &Window,
     cause: RecomputeCause,
 ) -> usize {
-    let may_move =
-        !incident.flaps && cause != RecomputeCause::Upgrade && window.range.start <= incident.started_at;
+    let may_move = !incident.flaps
+        && cause != RecomputeCause::Upgrade
+        && window.range.start <= incident.started_at;
     let notified_at = if may_move { incident.notified_at } else { None };
     let started_before_notification =
         |outage: &&Outage| outage.follows_recovery && Some(outage.started_at) <= notified_at;
@@ -103,7 +115,11 @@ fn repairs_for_incident<'a>(
 ) -> Vec<IncidentRepair<'a>> {
     let (Some(&first), Some(&last)) = (outages.first(), outages.last()) else { return Vec::new() };
     let (started_at, recovered_at) = observed_span(incident, (first, last), window);
-    let update_span = |recovered_at| IncidentRepair::UpdateSpan { incident_id: incident.id, started_at, recovered_at };
+    let update_span = |recovered_at| IncidentRepair::UpdateSpan {
+        incident_id: incident.id,
+        started_at,
+        recovered_at,
+    };
 
     let is_open = incident.ended_at.is_none();
     let may_split = !incident.flaps && cause != RecomputeCause::Upgrade;
@@ -117,14 +133,23 @@ fn repairs_for_incident<'a>(
     let detached = &outages[first_split..last_split.unwrap_or(outages.len())];
     let mut repairs = match last_split.zip(recovered_at).zip(outages[first_split - 1].end) {
         Some(((index, at), end)) => {
-            vec![update_span(None), IncidentRepair::Split { recovered_at: at, end, next: outages[index] }]
+            vec![
+                update_span(None),
+                IncidentRepair::Split { recovered_at: at, end, next: outages[index] },
+            ]
         }
         None => vec![update_span(recovered_at)],
     };
 
     // Skip outages that continue beyond the window, because the next window creates their
     // incidents.
-    repairs.extend(detached.iter().copied().filter(|outage| outage.ended_at.is_some()).map(IncidentRepair::CreateMissing));
+    repairs.extend(
+        detached
+            .iter()
+            .copied()
+            .filter(|outage| outage.ended_at.is_some())
+            .map(IncidentRepair::CreateMissing),
+    );
     repairs
 }
 
@@ -149,7 +174,11 @@ fn owning_incident(
                 .last_down_at
                 .is_some_and(|at| !is_separate(at.max(incident.notified_at.unwrap_or(at))))
     };
-    incidents.iter().filter(covers_outage).max_by_key(|incident| (incident.started_at, incident.id)).map(|incident| incident.id)
+    incidents
+        .iter()
+        .filter(covers_outage)
+        .max_by_key(|incident| (incident.started_at, incident.id))
+        .map(|incident| incident.id)
 }
 
 pub(super) fn overlaps(incident: &ExistingIncident, outage: &Outage) -> bool {

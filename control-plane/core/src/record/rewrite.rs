@@ -1,6 +1,6 @@
 //! Compares a recomputed verdict history with the stored history.
 
-use super::{verdict_at, clip_to_range};
+use super::{clip_to_range, verdict_at};
 use crate::correlation::Verdict;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_utc;
@@ -36,7 +36,8 @@ pub struct Correction {
 impl Correction {
     /// Describes the correction, which was made at `corrected_at`, for display to users.
     pub fn describe(&self, corrected_at: Timestamp) -> String {
-        let verdict_label = |verdict: Option<Verdict>| verdict.map_or("not checked", Verdict::as_str);
+        let verdict_label =
+            |verdict: Option<Verdict>| verdict.map_or("not checked", Verdict::as_str);
         format!(
             "At {}, the history was corrected from the checks: from {} to {}, it says {} instead of {}.",
             format_utc(corrected_at),
@@ -58,7 +59,8 @@ pub fn plan_rewrite(
     let (since, last_verdict) = computed.last().copied().unwrap_or((range.start, None));
     // Live evaluation stores nothing for a monitor that has never had a verdict, so treat that as
     // matching `Unknown`.
-    let live_verdict = verdict_at(stored, range.end).or(last_verdict.filter(|verdict| *verdict == Verdict::Unknown));
+    let live_verdict = verdict_at(stored, range.end)
+        .or(last_verdict.filter(|verdict| *verdict == Verdict::Unknown));
 
     let mut changes = vec![(
         range.start - TimeDelta::MILLISECOND,
@@ -82,7 +84,8 @@ fn find_corrections(
     range: &Range<Timestamp>,
 ) -> Vec<Correction> {
     let boundaries = stored.iter().chain(computed).map(|(at, _)| *at).chain([range.end]);
-    let boundaries: Vec<Timestamp> = boundaries.collect::<BTreeSet<Timestamp>>().into_iter().collect();
+    let boundaries: Vec<Timestamp> =
+        boundaries.collect::<BTreeSet<Timestamp>>().into_iter().collect();
     let segments = boundaries.windows(2).map(|pair| Correction {
         range: pair[0]..pair[1],
         before: verdict_at(stored, pair[0]),
@@ -91,7 +94,9 @@ fn find_corrections(
 
     let is_notable = |correction: &Correction| {
         let was_checked = correction.before.is_some() || correction.after == Some(Verdict::Down);
-        correction.before != correction.after && was_checked && correction.range.end - correction.range.start >= MIN_CORRECTION
+        correction.before != correction.after
+            && was_checked
+            && correction.range.end - correction.range.start >= MIN_CORRECTION
     };
     segments.filter(is_notable).take(MAX_CORRECTIONS).collect()
 }

@@ -4,7 +4,7 @@ use super::failures::FailureFinder;
 use super::outages::OutageFinder;
 use super::rates::FailureRateTimeline;
 use super::region::{TransitionsByRegion, transitions_until};
-use super::{VerdictHistory, Window, change_at, verdict_at, clip_to_range};
+use super::{VerdictHistory, Window, change_at, clip_to_range, verdict_at};
 use crate::correlation::{
     DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict, evaluate_votes,
 };
@@ -35,7 +35,11 @@ pub(super) fn compute_verdicts(
         let evaluation = probed_spec.map(|spec| evaluate_at(history, (states, rates), spec, at));
         let stored_verdict = verdict_at(stored, at);
         let verdict = match (&evaluation, spec) {
-            (Some(evaluation), Some(spec)) if regions_disagreed(spec, evaluation, stored_verdict) => stored_verdict,
+            (Some(evaluation), Some(spec))
+                if regions_disagreed(spec, evaluation, stored_verdict) =>
+            {
+                stored_verdict
+            }
             (Some(evaluation), _) => Some(evaluation.verdict),
             (None, heartbeat_spec) => heartbeat_spec.and(stored_verdict),
         };
@@ -68,8 +72,14 @@ pub(super) fn compute_verdicts(
 
 /// Returns `true` if the regions were healthy but their responses violated the monitor's `agree`
 /// rule.
-fn regions_disagreed(spec: &MonitorSpec, evaluation: &Evaluation, stored_verdict: Option<Verdict>) -> bool {
-    !spec.agree.is_empty() && evaluation.verdict == Verdict::Up && stored_verdict == Some(Verdict::Degraded)
+fn regions_disagreed(
+    spec: &MonitorSpec,
+    evaluation: &Evaluation,
+    stored_verdict: Option<Verdict>,
+) -> bool {
+    !spec.agree.is_empty()
+        && evaluation.verdict == Verdict::Up
+        && stored_verdict == Some(Verdict::Degraded)
 }
 
 fn evaluate_at(
@@ -109,8 +119,10 @@ fn evaluate_at(
 fn clear_initial_unknown(changes: &mut [VerdictChange], history: &History, window: &Window) {
     for index in 0..changes.len() {
         let (at, verdict) = changes[index];
-        let enabled_revision_at = |at| history.revision_at(at).filter(|revision| revision.spec.enabled);
-        let Some(newly_enabled) = enabled_revision_at(at).filter(|_| enabled_revision_at(at - TimeDelta::MILLISECOND).is_none())
+        let enabled_revision_at =
+            |at| history.revision_at(at).filter(|revision| revision.spec.enabled);
+        let Some(newly_enabled) = enabled_revision_at(at)
+            .filter(|_| enabled_revision_at(at - TimeDelta::MILLISECOND).is_none())
         else {
             continue;
         };

@@ -20,7 +20,8 @@ const MAX_DEBOUNCE: TimeDelta = TimeDelta::from_secs(15);
 /// Maximum lag of an agent that has no backlog: the longest check timeout plus one batch interval.
 const MAX_AGENT_LAG: TimeDelta = TimeDelta::from_secs(75);
 /// Minimum and maximum delay before retrying a recomputation.
-const RETRY_DELAY_BOUNDS_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(1), TimeDelta::from_mins(5));
+const RETRY_DELAY_BOUNDS_MS: (TimeDelta, TimeDelta) =
+    (TimeDelta::from_secs(1), TimeDelta::from_mins(5));
 /// Approximate number of checks per region to process in one step.
 const CHECKS_PER_STEP: i64 = 8_000;
 /// Maximum number of check intervals over which one check can influence the verdict.
@@ -40,7 +41,13 @@ pub enum RecomputeCause {
     LateResults,
 }
 
-words!(RecomputeCause, "cause of a mark", Upgrade = "upgrade", StateChange = "change", LateResults = "late");
+words!(
+    RecomputeCause,
+    "cause of a mark",
+    Upgrade = "upgrade",
+    StateChange = "change",
+    LateResults = "late"
+);
 
 /// A request to recompute a time range of a monitor's verdict history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,14 +97,20 @@ impl RecomputeRequest {
         let created_before = revisions.partition_point(|revision| revision.created_at <= self.from);
         // Include the revision before the active one, because it may have produced the most recent
         // checks.
-        let specs = || revisions[created_before.saturating_sub(2)..].iter().map(|revision| &revision.spec);
+        let specs =
+            || revisions[created_before.saturating_sub(2)..].iter().map(|revision| &revision.spec);
         let influence = specs().map(influence_span).max()?;
-        let start = self.from.saturating_sub(influence).max(earliest_computable(oldest, retained_from, influence));
+        let start = self.from.saturating_sub(influence).max(earliest_computable(
+            oldest,
+            retained_from,
+            influence,
+        ));
         let step = specs().map(interval).min()?.saturating_mul(CHECKS_PER_STEP);
 
         // Limit the lag, so that an agent that never catches up can't block recomputation forever.
         let complete_through = complete_through.clamp(now - MAX_BACKLOG_WAIT, now);
-        let max_end = if self.cause == RecomputeCause::Upgrade { self.until } else { Timestamp::MAX };
+        let max_end =
+            if self.cause == RecomputeCause::Upgrade { self.until } else { Timestamp::MAX };
         let end = start.max(self.from).saturating_add(step).min(complete_through).min(max_end);
         let read_range = start.saturating_sub(influence)
             ..end.saturating_add(influence).min(now + TimeDelta::MILLISECOND);
@@ -107,7 +120,8 @@ impl RecomputeRequest {
     /// Returns `true` if `window` covers the outdated range, so that notifications can rely on the
     /// recomputed history.
     pub fn is_covered_by(&self, window: &Window) -> bool {
-        window.is_last() && (self.cause == RecomputeCause::LateResults || window.range.end >= self.until)
+        window.is_last()
+            && (self.cause == RecomputeCause::LateResults || window.range.end >= self.until)
     }
 
     /// Returns the work remaining after a step, if any.
@@ -122,7 +136,8 @@ impl RecomputeRequest {
             (_, Some(since)) => since.max(self.from),
             // Downgrade the cause, because any further late results will create a new request.
             (_, None) => {
-                let rest = Self { cause: RecomputeCause::StateChange, from: end, marked_at: end, ..*self };
+                let rest =
+                    Self { cause: RecomputeCause::StateChange, from: end, marked_at: end, ..*self };
                 return (end < self.until).then_some(rest);
             }
         };
@@ -134,14 +149,20 @@ impl Window {
     /// Extends the window to account for a failure rate, which starts long before the check that
     /// reveals it. Inputs are only available from `retained_from` onwards.
     #[must_use]
-    pub fn extend_for_failure_rate(&self, revisions: &[Revision], retained_from: Timestamp, now: Timestamp) -> Self {
+    pub fn extend_for_failure_rate(
+        &self,
+        revisions: &[Revision],
+        retained_from: Timestamp,
+        now: Timestamp,
+    ) -> Self {
         let Some((oldest, latest)) = revisions.first().zip(revisions.last()) else {
             return self.clone();
         };
         let influence = interval(&latest.spec).saturating_mul(RATE_INFLUENCE_INTERVALS);
         let earliest = earliest_computable(oldest, retained_from, influence).min(self.range.start);
         let start = self.range.start.saturating_sub(influence).max(earliest);
-        let read_from = start.saturating_sub(influence).max(retained_from).min(self.read_range.start);
+        let read_from =
+            start.saturating_sub(influence).max(retained_from).min(self.read_range.start);
         let read_until = self
             .range
             .end
@@ -159,12 +180,16 @@ impl Window {
 
 /// Returns the earliest time for which all inputs to the verdict are still stored. `oldest` is the
 /// oldest stored revision.
-fn earliest_computable(oldest: &Revision, retained_from: Timestamp, influence: TimeDelta) -> Timestamp {
+fn earliest_computable(
+    oldest: &Revision,
+    retained_from: Timestamp,
+    influence: TimeDelta,
+) -> Timestamp {
     if oldest.number == 1 && retained_from <= oldest.created_at {
-oldest.created_at
-} else {
-retained_from.max(oldest.created_at).saturating_add(influence)
-}
+        oldest.created_at
+    } else {
+        retained_from.max(oldest.created_at).saturating_add(influence)
+    }
 }
 
 /// Returns how far before and after its start a check can influence the verdict.
@@ -173,7 +198,9 @@ fn influence_span(spec: &MonitorSpec) -> TimeDelta {
     let check_count = i64::from(fail_after) + i64::from(recover_after) + 1;
     let timeout = TimeDelta::from_std(spec.timeout().0);
     let streak_duration = interval(spec).max(timeout).saturating_mul(check_count);
-    stale_after.saturating_add(streak_duration).min(interval(spec).saturating_mul(MAX_INFLUENCE_INTERVALS))
+    stale_after
+        .saturating_add(streak_duration)
+        .min(interval(spec).saturating_mul(MAX_INFLUENCE_INTERVALS))
 }
 
 pub(super) fn interval(spec: &MonitorSpec) -> TimeDelta {

@@ -78,7 +78,9 @@ impl ClosureReason {
 
     pub fn kind(self) -> EndKind {
         match self {
-            Self::QuorumRaised | Self::Distrusted | Self::NewBaseline | Self::SubjectChanged => EndKind::Superseded,
+            Self::QuorumRaised | Self::Distrusted | Self::NewBaseline | Self::SubjectChanged => {
+                EndKind::Superseded
+            }
             _ => EndKind::NoLongerMonitored,
         }
     }
@@ -103,7 +105,9 @@ impl From<ResolutionOutcome> for StoredResolution {
     fn from(outcome: ResolutionOutcome) -> Self {
         match outcome {
             ResolutionOutcome::Recovered(_) => Self { kind: EndKind::Recovered, reason: None },
-            ResolutionOutcome::Unrecovered(reason) => Self { kind: reason.kind(), reason: Some(reason) },
+            ResolutionOutcome::Unrecovered(reason) => {
+                Self { kind: reason.kind(), reason: Some(reason) }
+            }
         }
     }
 }

@@ -43,7 +43,10 @@ impl Proof {
     /// any region that is up is sufficient.
     pub(crate) fn from_regions(failed: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
         let has_improved = |view: &RegionView| {
-            let previous = failed.iter().find(|failure| failure.region == view.region).map(|failure| failure.state);
+            let previous = failed
+                .iter()
+                .find(|failure| failure.region == view.region)
+                .map(|failure| failure.state);
             match (view.state, previous) {
                 (RegionState::Up | RegionState::Degraded, None) => failed.is_empty(),
                 (RegionState::Up, Some(_)) => true,

@@ -14,7 +14,10 @@ pub fn count_label_values<'a>(members: &[SelectedMonitor<'a>]) -> BTreeMap<&'a s
 }
 
 /// Selects the labels with the fewest distinct values, up to a total of `max_groups` values.
-pub fn select_group_labels<'a>(value_counts: &BTreeMap<&'a str, usize>, max_groups: usize) -> Vec<&'a str> {
+pub fn select_group_labels<'a>(
+    value_counts: &BTreeMap<&'a str, usize>,
+    max_groups: usize,
+) -> Vec<&'a str> {
     let sorted: BTreeSet<_> = value_counts.iter().map(|(label, count)| (*count, *label)).collect();
     let selected = sorted.into_iter().scan(0, |group_count, (count, label)| {
         *group_count += count;

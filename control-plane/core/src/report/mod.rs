@@ -5,7 +5,7 @@ mod outages;
 mod schedule;
 mod tally;
 
-pub use groups::{select_group_labels, count_label_values};
+pub use groups::{count_label_values, select_group_labels};
 pub use outages::{ReportedOutage, list_outages};
 pub use schedule::{ScheduleSpec, retry_at};
 pub use tally::{MeanDuration, ReportTotals};

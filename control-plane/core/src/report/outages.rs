@@ -1,7 +1,9 @@
 //! Lists a monitor's outages and matches them to incidents.
 
 use crate::time::{TimeDelta, Timestamp};
-use crate::uptime::{CorrectionKind, MonitorHistory, OutageIncident, State, Timeline, intersection};
+use crate::uptime::{
+    CorrectionKind, MonitorHistory, OutageIncident, State, Timeline, intersection,
+};
 use std::ops::Range;
 
 /// An outage that overlaps the reporting period.
@@ -27,13 +29,15 @@ pub fn list_outages<'a>(
     incidents: &'a [OutageIncident],
     periods: &[Range<Timestamp>],
 ) -> Vec<ReportedOutage<'a>> {
-    let manual_outages = Timeline::from_ranges(&history.correction_ranges(CorrectionKind::Outage), State::Down);
+    let manual_outages =
+        Timeline::from_ranges(&history.correction_ranges(CorrectionKind::Outage), State::Down);
     let timeline = history.verdicts.zip_with(&manual_outages, Ord::max);
     let corrected = history.corrected_timeline().restrict_to(periods);
 
     let mut reported: Vec<ReportedOutage<'_>> = Vec::new();
     for mut range in timeline.outages(Timestamp::MIN..Timestamp::MAX) {
-        let incident = incidents.iter().find(|incident| !intersection(&incident.time, &range).is_empty());
+        let incident =
+            incidents.iter().find(|incident| !intersection(&incident.time, &range).is_empty());
         let has_same_incident =
             |outage: &ReportedOutage<'_>| incident.is_some() && outage.incident == incident;
 
@@ -67,6 +71,8 @@ pub fn list_outages<'a>(
         });
     }
 
-    reported.retain(|outage| periods.iter().any(|period| !intersection(period, &outage.range).is_empty()));
+    reported.retain(|outage| {
+        periods.iter().any(|period| !intersection(period, &outage.range).is_empty())
+    });
     reported
 }

@@ -2,7 +2,7 @@
 
 use crate::calendar::{Calendar, CalendarUnit};
 use crate::notification::suppression::validate_single_line;
-use crate::notification::{Labels, validate_recipients, validate_time_zone, string_or_list};
+use crate::notification::{Labels, string_or_list, validate_recipients, validate_time_zone};
 use crate::selection::Selection;
 use crate::status_page::MAX_TITLE_CHARS;
 use crate::time::{TimeDelta, Timestamp};
@@ -78,12 +78,20 @@ impl ScheduleSpec {
 
     /// Returns all validation errors. This doesn't check that the monitors exist.
     pub fn validate(&self) -> Vec<FieldProblem> {
-        let mut problems = [self.selection().validate(), validate_recipients(&self.to, "to")].concat();
+        let mut problems =
+            [self.selection().validate(), validate_recipients(&self.to, "to")].concat();
         problems.extend(self.time_zone.as_deref().and_then(validate_time_zone));
         problems.extend((!is_slug(&self.name)).then(|| FieldProblem::new("name", NAME_RULE)));
-        problems.extend(self.title.iter().filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)));
-        problems
-            .extend(self.group_by.iter().filter_map(|label| validate_single_line("group_by", label, MAX_NAME_BYTES)));
+        problems.extend(
+            self.title
+                .iter()
+                .filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)),
+        );
+        problems.extend(
+            self.group_by
+                .iter()
+                .filter_map(|label| validate_single_line("group_by", label, MAX_NAME_BYTES)),
+        );
         problems
     }
 }

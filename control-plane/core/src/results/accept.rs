@@ -2,8 +2,8 @@
 
 use super::columns::{self, MAX_CHECK_DURATION, ensure};
 use super::{
-    AcceptedRange, AcceptedRow, AssignedSlots, ConfirmationOrder, NewMissedRange, NewResult,
-    RejectedRow, MAX_CLOCK_SKEW, missed_reason_code,
+    AcceptedRange, AcceptedRow, AssignedSlots, ConfirmationOrder, MAX_CLOCK_SKEW, NewMissedRange,
+    NewResult, RejectedRow, missed_reason_code,
 };
 use crate::correlation::{CheckReport, ConfirmationCheckId, SlotReport};
 use crate::ids::{BootId, ConfirmationId, MonitorId};
@@ -93,10 +93,14 @@ impl RowValidator {
     /// Returns the slot of the row's monitor that was in progress at time `at`, and that slot's due
     /// time.
     pub(super) fn slot_at(&self, row: &ResultRow, at: Timestamp) -> Option<(i64, Timestamp)> {
-        let (_, assignments) = self.find_assignments(parse_monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
-        let slots = assignments.iter().map(|assignment| (assignment, assignment.slots.first_after(at) - 1));
+        let (_, assignments) =
+            self.find_assignments(parse_monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
+        let slots =
+            assignments.iter().map(|assignment| (assignment, assignment.slots.first_after(at) - 1));
         let started = slots.filter(|(assignment, slot)| *slot >= assignment.first_slot);
-        started.max_by_key(|(assignment, _)| assignment.first_slot).map(|(assignment, slot)| (slot, assignment.slots.due_at(slot)))
+        started
+            .max_by_key(|(assignment, _)| assignment.first_slot)
+            .map(|(assignment, slot)| (slot, assignment.slots.due_at(slot)))
     }
 
     /// Validates a range of missed slots and converts it for storage.
@@ -105,15 +109,19 @@ impl RowValidator {
         let first_slot = missed.first_slot;
         let last_slot = missed.last_slot;
         ensure(first_slot <= last_slot, "last_slot", "must not be before first_slot")?;
-        let (revision, _) = self.validate_slot_range(monitor_id, missed.revision, first_slot, last_slot)?;
+        let (revision, _) =
+            self.validate_slot_range(monitor_id, missed.revision, first_slot, last_slot)?;
         let has_reason = missed.reason() != MissedReason::Unspecified;
         ensure(has_reason, "reason", "must say why slots were missed")?;
 
-        let reason_code = missed_reason_code(missed.reason()).filter(|_| self.undated_boot.is_none());
-        let report = reason_code.map(|code| SlotReport::Missed { last_slot, reason: code.to_owned() });
+        let reason_code =
+            missed_reason_code(missed.reason()).filter(|_| self.undated_boot.is_none());
+        let report =
+            reason_code.map(|code| SlotReport::Missed { last_slot, reason: code.to_owned() });
         let reason = i64::from(missed.reason);
         let range = NewMissedRange { monitor_id, revision, first_slot, last_slot, reason };
-        let (_, due_us) = self.validate_slot_range(monitor_id, missed.revision, first_slot, first_slot)?;
+        let (_, due_us) =
+            self.validate_slot_range(monitor_id, missed.revision, first_slot, first_slot)?;
         let due_at = self.undated_boot.is_none().then_some(due_us.to_millis());
         Ok(AcceptedRange { range, due_at, report })
     }
@@ -201,7 +209,11 @@ impl RowValidator {
         };
 
         let due = assignment.slots.due_at(last_slot);
-        ensure(due <= self.now.saturating_add(MAX_CLOCK_SKEW), "slot", "must not be in the future")?;
+        ensure(
+            due <= self.now.saturating_add(MAX_CLOCK_SKEW),
+            "slot",
+            "must not be in the future",
+        )?;
         Ok((revision, due.to_micros()))
     }
 
@@ -211,8 +223,11 @@ impl RowValidator {
     /// An unreachable agent doesn't learn of an edit, so it keeps checking the old revision.
     fn has_later_assignment(&self, ended: &AssignedSlots, due: Timestamp) -> bool {
         let later_revisions = (ended.monitor_id, ended.revision + 1)..=(ended.monitor_id, i64::MAX);
-        let mut later_assignments = self.assignments.range(later_revisions).flat_map(|(_, assignments)| assignments);
-        later_assignments.any(|assignment| assignment.last_slot.is_none_or(|last| due < assignment.slots.due_at(last + 1)))
+        let mut later_assignments =
+            self.assignments.range(later_revisions).flat_map(|(_, assignments)| assignments);
+        later_assignments.any(|assignment| {
+            assignment.last_slot.is_none_or(|last| due < assignment.slots.due_at(last + 1))
+        })
     }
 
     fn validate_times(
@@ -231,24 +246,37 @@ impl RowValidator {
             return Ok(());
         }
 
-        let assignments = self.assignments.get(&(monitor_id, revision)).map_or(&[][..], Vec::as_slice);
+        let assignments =
+            self.assignments.get(&(monitor_id, revision)).map_or(&[][..], Vec::as_slice);
         let tolerance_us = MAX_CLOCK_SKEW.to_micros();
         if row.burst_id.is_empty() {
             let matches_due_time = |assignment: &AssignedSlots| {
-                assignment.slots
+                assignment
+                    .slots
                     .due_at(row.slot)
                     .to_micros()
                     .abs_diff(TimestampMicros::from_micros(row.due_us))
                     <= Micros::from_secs(1)
             };
-            ensure(assignments.iter().any(matches_due_time), "due_us", "must be when the slot is due")?;
+            ensure(
+                assignments.iter().any(matches_due_time),
+                "due_us",
+                "must be when the slot is due",
+            )?;
         } else {
             let started_in_slot = |assignment: &AssignedSlots| {
                 let from = assignment.slots.due_at(row.slot).saturating_sub(MAX_CLOCK_SKEW);
-                let to = assignment.slots.due_at(row.slot.saturating_add(1)).saturating_add(MAX_CLOCK_SKEW);
+                let to = assignment
+                    .slots
+                    .due_at(row.slot.saturating_add(1))
+                    .saturating_add(MAX_CLOCK_SKEW);
                 (from..=to).contains(&TimestampMicros::from_micros(row.started_us).floor_millis())
             };
-            ensure(assignments.iter().any(started_in_slot), "slot", "must be the newest that was due")?;
+            ensure(
+                assignments.iter().any(started_in_slot),
+                "slot",
+                "must be the newest that was due",
+            )?;
             ensure(row.due_us == row.started_us, "due_us", "must be started_us in a burst")?;
         }
 

@@ -2,7 +2,9 @@
 
 use super::{NewResult, RejectedRow};
 use crate::time::{Micros, TimestampMicros};
-use hyperverge_protocol::limits::{MAX_DETAILS_BYTES, MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES, MAX_SHORT_TEXT_BYTES};
+use hyperverge_protocol::limits::{
+    MAX_DETAILS_BYTES, MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES, MAX_SHORT_TEXT_BYTES,
+};
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, ResultRow};
 use prost::Message;
@@ -65,7 +67,11 @@ fn parse_outcome(row: &ResultRow) -> Result<(Outcome, Option<String>), RejectedR
 
 /// Validates a text field. NUL is rejected, because SQLite can store it in text but PostgreSQL
 /// can't.
-fn validate_text(text: &str, limit: usize, field: &'static str) -> Result<Option<String>, RejectedRow> {
+fn validate_text(
+    text: &str,
+    limit: usize,
+    field: &'static str,
+) -> Result<Option<String>, RejectedRow> {
     ensure(text.len() <= limit, field, "must not be longer than its limit")?;
     ensure(!text.contains('\0'), field, "must not contain NUL")?;
     Ok((!text.is_empty()).then(|| text.to_owned()))

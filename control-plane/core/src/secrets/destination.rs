@@ -51,10 +51,12 @@ fn has_new_flow_destination(new: &MonitorSpec, stored: &MonitorSpec) -> bool {
     new.flow.steps.iter().any(|step| {
         match stored.flow.steps.iter().find(|stored_step| stored_step.name == step.name) {
             Some(stored_step) => {
-                step_origin(stored_step) != step_origin(step) || has_new_token_url(&step.auth, &stored_step.auth)
+                step_origin(stored_step) != step_origin(step)
+                    || has_new_token_url(&step.auth, &stored_step.auth)
             }
             None => {
-                step_origin(step) != origin(Kind::Http, &stored.target) && !stored_origins.contains(&step_origin(step))
+                step_origin(step) != origin(Kind::Http, &stored.target)
+                    && !stored_origins.contains(&step_origin(step))
             }
         }
     })

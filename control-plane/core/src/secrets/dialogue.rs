@@ -72,7 +72,9 @@ fn redact_step(step: &Step, login_started: &mut bool) -> Step {
             spans.retain(|span| !has_only_secret_references(&text[span.range.clone()]));
             Step::Send(redact_spans(text, &spans))
         }
-        Step::SendHex(digits) if hex_contains_secret(digits, login_started) => Step::SendHex(MARKER.to_owned()),
+        Step::SendHex(digits) if hex_contains_secret(digits, login_started) => {
+            Step::SendHex(MARKER.to_owned())
+        }
         Step::Expect(text) | Step::ExpectRegex(text) => {
             *login_started |= is_login_prompt(text);
             step.clone()
@@ -187,7 +189,8 @@ mod tests {
 
     #[test]
     fn restore_requires_unchanged_outgoing_steps() {
-        let stored = parse_steps(json!([{"expect": "login:"}, {"send": "me\r\n"}, {"send": "a\r\n"}]));
+        let stored =
+            parse_steps(json!([{"expect": "login:"}, {"send": "me\r\n"}, {"send": "a\r\n"}]));
         let mut edited = redact(&stored);
         edited.push(Step::Expect("welcome".into()));
         restore(&mut edited, &stored);

@@ -33,7 +33,9 @@ use std::ops::Range;
 /// Returns a copy of `spec` with each secret replaced by the redaction marker.
 pub fn redact(spec: &MonitorSpec) -> MonitorSpec {
     let mut redacted_spec = spec.clone();
-    places::visit_sensitive_fields(&mut redacted_spec, |_, format, text| *text = format.redact(text));
+    places::visit_sensitive_fields(&mut redacted_spec, |_, format, text| {
+        *text = format.redact(text)
+    });
     redacted_spec.tcp.steps = dialogue::redact(&spec.tcp.steps);
     redacted_spec
 }
@@ -91,7 +93,10 @@ pub fn restore(
 
     // Reject edits to the surrounding text that would stop a secret from being redacted.
     if redact(&restored) != redact(&new) {
-        return reject(marker_fields, "must be the value itself: the text around the marker changed");
+        return reject(
+            marker_fields,
+            "must be the value itself: the text around the marker changed",
+        );
     }
     Ok(restored)
 }
@@ -103,7 +108,9 @@ fn restore_fields(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
     });
 
     places::visit_sensitive_fields(&mut new, |field, format, text| {
-        let entry = secrets.get(&field.to_ascii_lowercase()).filter(|(stored_format, _)| *stored_format == format);
+        let entry = secrets
+            .get(&field.to_ascii_lowercase())
+            .filter(|(stored_format, _)| *stored_format == format);
         if let Some((_, stored_text)) = entry {
             *text = restore_text(format, text, stored_text);
         }
@@ -124,8 +131,10 @@ pub(crate) fn restore_text(format: FieldFormat, text: &str, stored_text: &str) -
     let stored_spans = format.secret_spans(stored_text);
     // Accept exports from version 0.2.0, which redacted headers containing placeholders as free
     // text.
-    let is_legacy_redaction =
-        || stored_text.contains("{{") && text == redact_spans(stored_text, &FieldFormat::Text.secret_spans(stored_text));
+    let is_legacy_redaction = || {
+        stored_text.contains("{{")
+            && text == redact_spans(stored_text, &FieldFormat::Text.secret_spans(stored_text))
+    };
     if text == redact_spans(stored_text, &stored_spans) || is_legacy_redaction() {
         return stored_text.to_owned();
     }
@@ -140,7 +149,9 @@ pub(crate) fn restore_text(format: FieldFormat, text: &str, stored_text: &str) -
         let submitted = &text[span.range.clone()];
         let is_marker = submitted.trim_matches(['\\', '"', '\'', '`']) == MARKER;
         match (new_ranges.get(&span.place), stored_ranges.get(&span.place)) {
-            (Some(Some(_)), Some(Some(secret))) if is_marker => stored_text[secret.clone()].to_owned(),
+            (Some(Some(_)), Some(Some(secret))) if is_marker => {
+                stored_text[secret.clone()].to_owned()
+            }
             _ => submitted.to_owned(),
         }
     })
@@ -169,7 +180,12 @@ fn matching_fields(json: &Value, predicate: &dyn Fn(&str) -> bool) -> Vec<String
     paths
 }
 
-fn collect_matching_fields(json: &Value, field: String, predicate: &dyn Fn(&str) -> bool, paths: &mut Vec<String>) {
+fn collect_matching_fields(
+    json: &Value,
+    field: String,
+    predicate: &dyn Fn(&str) -> bool,
+    paths: &mut Vec<String>,
+) {
     match json {
         Value::String(text) if predicate(text) => paths.push(field),
         Value::Array(items) => {

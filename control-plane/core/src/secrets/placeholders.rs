@@ -31,7 +31,8 @@ const MAX_CONSECUTIVE_SEPARATORS: usize = 3;
 /// Returns `true` if `value` contains only placeholders, parameter names, an authentication scheme
 /// and separators.
 pub(super) fn has_only_placeholders(header: &str, value: &str) -> bool {
-    let is_scheme = |word: &str| AUTH_SCHEMES.iter().any(|scheme| word.eq_ignore_ascii_case(scheme));
+    let is_scheme =
+        |word: &str| AUTH_SCHEMES.iter().any(|scheme| word.eq_ignore_ascii_case(scheme));
     let value = value.trim();
     let scheme_and_rest = value.split_once(' ').filter(|(word, _)| is_scheme(word));
     let rest = scheme_and_rest.map_or(value, |(_, rest)| rest);
@@ -40,16 +41,19 @@ pub(super) fn has_only_placeholders(header: &str, value: &str) -> bool {
         name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
             && (header.eq_ignore_ascii_case("cookie") || names::is_secret(name))
     };
-    let is_safe_literal = |(text, placeholder): (&str, Option<&str>)| match text.trim_matches(SEPARATORS) {
-        "" => text.len() <= MAX_CONSECUTIVE_SEPARATORS,
-        word => placeholder.is_some() && word.strip_suffix('=').is_some_and(is_parameter_name),
-    };
-    split_template(rest).any(|(_, placeholder)| placeholder.is_some()) && split_template(rest).all(is_safe_literal)
+    let is_safe_literal =
+        |(text, placeholder): (&str, Option<&str>)| match text.trim_matches(SEPARATORS) {
+            "" => text.len() <= MAX_CONSECUTIVE_SEPARATORS,
+            word => placeholder.is_some() && word.strip_suffix('=').is_some_and(is_parameter_name),
+        };
+    split_template(rest).any(|(_, placeholder)| placeholder.is_some())
+        && split_template(rest).all(is_safe_literal)
 }
 
 /// Returns `true` if `text` references named secrets and contains no literal secret.
 pub(super) fn has_only_secret_references(text: &str) -> bool {
-    named::referenced_names(text).next().is_some() && has_only_placeholders("cookie", text.trim_matches(['\'', '\\']))
+    named::referenced_names(text).next().is_some()
+        && has_only_placeholders("cookie", text.trim_matches(['\'', '\\']))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //!
 //! When adding a section that contains secrets, add its fields to [`visit_sensitive_fields`].
 
-use super::placeholders::{has_only_secret_references, has_only_placeholders};
+use super::placeholders::{has_only_placeholders, has_only_secret_references};
 use super::span::{PathHash, Span, redact_spans};
 use super::{MARKER, json, named, names, pairs};
 use hyperverge_protocol::monitor::{Auth, MonitorSpec};
@@ -31,7 +31,10 @@ pub enum FieldFormat {
 }
 
 /// Calls `visitor` with the path, format and value of each field that may contain a secret.
-pub(super) fn visit_sensitive_fields(spec: &mut MonitorSpec, mut visitor: impl FnMut(String, FieldFormat, &mut String)) {
+pub(super) fn visit_sensitive_fields(
+    spec: &mut MonitorSpec,
+    mut visitor: impl FnMut(String, FieldFormat, &mut String),
+) {
     visitor("target".into(), FieldFormat::Url, &mut spec.target);
     visit_auth(spec.http.auth.as_mut(), "http.auth", &mut visitor);
 
@@ -41,7 +44,8 @@ pub(super) fn visit_sensitive_fields(spec: &mut MonitorSpec, mut visitor: impl F
         ("grpc.metadata", &mut spec.grpc.metadata),
     ] {
         for (name, value) in headers {
-            let format = if names::is_secret(name) { FieldFormat::Secret } else { FieldFormat::Text };
+            let format =
+                if names::is_secret(name) { FieldFormat::Secret } else { FieldFormat::Text };
             visitor(format!("{field}.{name}"), format, value);
         }
     }
@@ -80,7 +84,11 @@ fn visit_json(
         while let Some((field, value)) = stack.pop() {
             match value {
                 Value::String(text) => {
-                    visitor(field, if is_secret { FieldFormat::Secret } else { FieldFormat::Text }, text);
+                    visitor(
+                        field,
+                        if is_secret { FieldFormat::Secret } else { FieldFormat::Text },
+                        text,
+                    );
                 }
                 Value::Object(inner) => visit_json(inner, &field, is_secret, visitor),
                 Value::Array(items) => stack.extend(
@@ -95,8 +103,13 @@ fn visit_json(
     }
 }
 
-fn visit_auth(auth: Option<&mut Auth>, prefix: &str, visitor: &mut impl FnMut(String, FieldFormat, &mut String)) {
-    let mut visit_field = |field: &str, format, text: &mut String| visitor(format!("{prefix}.{field}"), format, text);
+fn visit_auth(
+    auth: Option<&mut Auth>,
+    prefix: &str,
+    visitor: &mut impl FnMut(String, FieldFormat, &mut String),
+) {
+    let mut visit_field =
+        |field: &str, format, text: &mut String| visitor(format!("{prefix}.{field}"), format, text);
     match auth {
         Some(Auth::Basic(login)) => {
             visit_field("basic.username", FieldFormat::Secret, &mut login.username);
@@ -113,7 +126,11 @@ fn visit_auth(auth: Option<&mut Auth>, prefix: &str, visitor: &mut impl FnMut(St
             visit_field("oauth2.client_secret", FieldFormat::Secret, &mut client.client_secret);
         }
         Some(Auth::AwsSigv4(keys)) => {
-            visit_field("aws_sigv4.secret_access_key", FieldFormat::Secret, &mut keys.secret_access_key);
+            visit_field(
+                "aws_sigv4.secret_access_key",
+                FieldFormat::Secret,
+                &mut keys.secret_access_key,
+            );
             if let Some(token) = &mut keys.session_token {
                 visit_field("aws_sigv4.session_token", FieldFormat::Secret, token);
             }
@@ -123,7 +140,10 @@ fn visit_auth(auth: Option<&mut Auth>, prefix: &str, visitor: &mut impl FnMut(St
 }
 
 /// Like [`visit_sensitive_fields`], but for the steps of a flow.
-pub(super) fn visit_steps(steps: &mut [FlowStep], mut visitor: impl FnMut(String, FieldFormat, &mut String)) {
+pub(super) fn visit_steps(
+    steps: &mut [FlowStep],
+    mut visitor: impl FnMut(String, FieldFormat, &mut String),
+) {
     for step in steps {
         // Identify steps by name, because their indices change when other steps are added or
         // removed.
@@ -134,7 +154,8 @@ pub(super) fn visit_steps(steps: &mut [FlowStep], mut visitor: impl FnMut(String
         }
         visit_auth(step.auth.as_mut(), &format!("{prefix}.auth"), &mut visitor);
         for (name, value) in &mut step.headers {
-            let format = if names::is_secret(name) { FieldFormat::Secret } else { FieldFormat::Text };
+            let format =
+                if names::is_secret(name) { FieldFormat::Secret } else { FieldFormat::Text };
             if !is_secret_free(name, value) {
                 visitor(format!("{prefix}.headers.{name}"), format, value);
             }
@@ -173,7 +194,9 @@ impl FieldFormat {
             Self::Secret if text.is_empty() => Vec::new(),
             Self::Secret => vec![Span::new(0..text.len(), PathHash::ROOT)],
             Self::Url => url_secret_spans(text, |_| false),
-            Self::WebhookUrl => url_secret_spans(text, |segment| segment == MARKER || looks_like_key(segment)),
+            Self::WebhookUrl => {
+                url_secret_spans(text, |segment| segment == MARKER || looks_like_key(segment))
+            }
             Self::SecretPathUrl => span_after_host(text).into_iter().collect(),
             Self::ProxyUrl => proxy_password_span(text).into_iter().collect(),
             Self::Text => fields::spans(text),
@@ -191,7 +214,8 @@ fn url_secret_spans(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
     let path_end = text.find(['?', '#']).unwrap_or(text.len());
     let mut spans = Vec::new();
     let host_start = text.find("://").map_or(0, |index| index + 3).min(path_end);
-    let mut offset = text[host_start..path_end].find('/').map_or(path_end, |slash| host_start + slash);
+    let mut offset =
+        text[host_start..path_end].find('/').map_or(path_end, |slash| host_start + slash);
 
     // Include the preceding path in a key's location, because that path determines who owns the
     // key.
@@ -212,7 +236,11 @@ fn url_secret_spans(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
     spans.retain(|span| !span.range.is_empty());
 
     if path_end < text.len() {
-        spans.extend(pairs::spans(&text[path_end + 1..], path_end + 1, PathHash::ROOT.child("query")));
+        spans.extend(pairs::spans(
+            &text[path_end + 1..],
+            path_end + 1,
+            PathHash::ROOT.child("query"),
+        ));
     }
     spans
 }
@@ -225,7 +253,8 @@ fn span_after_host(url: &str) -> Option<Span> {
 
 fn looks_like_key(segment: &str) -> bool {
     let contains_any = |predicate: fn(&u8) -> bool| segment.as_bytes().iter().any(predicate);
-    let is_mixed_case = contains_any(u8::is_ascii_uppercase) && contains_any(u8::is_ascii_lowercase);
+    let is_mixed_case =
+        contains_any(u8::is_ascii_uppercase) && contains_any(u8::is_ascii_lowercase);
     segment.len() >= MIN_PATH_KEY_BYTES && (contains_any(u8::is_ascii_digit) || is_mixed_case)
 }
 
@@ -244,10 +273,26 @@ mod tests {
     #[test]
     fn redacts_only_secret_part_of_each_format() {
         for (format, text, expected) in [
-            (FieldFormat::Url, "https://a.test/x?q=1&token=a%26&y=2", "https://a.test/x?q=1&token=#&y=2"),
-            (FieldFormat::Url, "https://a.test/x;jsessionid=a?b=c", "https://a.test/x;jsessionid=#?b=c"),
-            (FieldFormat::Url, "https://a.test/?next=%2F%3Ftoken%3Da&b=c", "https://a.test/?next=#&b=c"),
-            (FieldFormat::Url, "https://a.test/?next=http://b.test/?key=a", "https://a.test/?next=#"),
+            (
+                FieldFormat::Url,
+                "https://a.test/x?q=1&token=a%26&y=2",
+                "https://a.test/x?q=1&token=#&y=2",
+            ),
+            (
+                FieldFormat::Url,
+                "https://a.test/x;jsessionid=a?b=c",
+                "https://a.test/x;jsessionid=#?b=c",
+            ),
+            (
+                FieldFormat::Url,
+                "https://a.test/?next=%2F%3Ftoken%3Da&b=c",
+                "https://a.test/?next=#&b=c",
+            ),
+            (
+                FieldFormat::Url,
+                "https://a.test/?next=http://b.test/?key=a",
+                "https://a.test/?next=#",
+            ),
             (
                 FieldFormat::Url,
                 "https://a.test/?next=http://b.test/",
@@ -267,7 +312,8 @@ mod tests {
             (FieldFormat::Text, "payload=%7B%22password%22%3A%22a%22%7D&x=1", "payload=#&x=1"),
             (FieldFormat::Text, "text/html", "text/html"),
         ] {
-            let actual = redact_spans(text, &format.secret_spans(text)).replace("__redacted__", "#");
+            let actual =
+                redact_spans(text, &format.secret_spans(text)).replace("__redacted__", "#");
             assert_eq!(actual, expected);
         }
         // Values nested tens of thousands of levels deep must be handled too.

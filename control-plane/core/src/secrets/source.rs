@@ -56,7 +56,8 @@ impl FromStr for SecretSource {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let (manager, rest) = text.trim().split_once(':').ok_or(ParseSourceError::Malformed)?;
-        let manager: SecretManagerKind = manager.parse().map_err(|_| ParseSourceError::Malformed)?;
+        let manager: SecretManagerKind =
+            manager.parse().map_err(|_| ParseSourceError::Malformed)?;
         let (path, key) =
             rest.split_once('#').map_or((rest, None), |(path, key)| (path, Some(key)));
         let path = match manager {
@@ -65,8 +66,12 @@ impl FromStr for SecretSource {
             SecretManagerKind::Aws => path,
         };
 
-        let is_well_formed = text.len() <= MAX_SOURCE_BYTES && !text.trim().contains(char::is_control);
-        if !is_well_formed || path.is_empty() || (manager == SecretManagerKind::File && !path.starts_with('/')) {
+        let is_well_formed =
+            text.len() <= MAX_SOURCE_BYTES && !text.trim().contains(char::is_control);
+        if !is_well_formed
+            || path.is_empty()
+            || (manager == SecretManagerKind::File && !path.starts_with('/'))
+        {
             return Err(ParseSourceError::Malformed);
         }
         // Reject paths that could escape a grant, including after the server decodes them.
@@ -122,7 +127,8 @@ impl FromStr for Grant {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let owner_and_source = text.split_once('=').filter(|(owner, _)| !owner.contains(':'));
-        let (owner, source) = owner_and_source.map_or((None, text), |(owner, rest)| (Some(owner), rest));
+        let (owner, source) =
+            owner_and_source.map_or((None, text), |(owner, rest)| (Some(owner), rest));
         let organisation = owner.map(|owner| owner.trim().parse()).transpose();
         let organisation = organisation.map_err(|_| ParseSourceError::InvalidOrganisation)?;
         let source: SecretSource = source.trim().trim_end_matches('*').parse()?;
@@ -135,12 +141,17 @@ impl FromStr for Grant {
 
 impl Grant {
     /// Returns the path granted to `organisation`, if `source` is at or under that path.
-    pub fn matching_prefix(&self, organisation: OrganisationId, source: &SecretSource) -> Option<String> {
+    pub fn matching_prefix(
+        &self,
+        organisation: OrganisationId,
+        source: &SecretSource,
+    ) -> Option<String> {
         let path = self.source.path.replace(ORGANISATION_PLACEHOLDER, &organisation.to_string());
         let rest = source.path.strip_prefix(&path)?;
         let is_under_path = rest.is_empty() || rest.starts_with('/') || path.ends_with(['/', ':']);
         let matches_organisation = self.organisation.is_none_or(|owner| owner == organisation);
-        (is_under_path && matches_organisation && self.source.manager == source.manager).then_some(path)
+        (is_under_path && matches_organisation && self.source.manager == source.manager)
+            .then_some(path)
     }
 }
 
@@ -188,18 +199,21 @@ mod tests {
             ("aws:{organisation}/".into(), format!("aws:{own_org}/a"), true),
             ("aws:{organisation}/".into(), format!("aws:{other_org}/a"), false),
         ] {
-            let prefix = grant.parse::<Grant>().unwrap().matching_prefix(own_org, &source.parse().unwrap());
+            let prefix =
+                grant.parse::<Grant>().unwrap().matching_prefix(own_org, &source.parse().unwrap());
             assert_eq!(prefix.is_some(), expected, "{grant} {source}");
         }
-        for invalid in ["file:/run/../etc", "vault:a/%2e%2e/b", "vault:a?b", "file:a", "gcp:a", "a"] {
+        for invalid in ["file:/run/../etc", "vault:a/%2e%2e/b", "vault:a?b", "file:a", "gcp:a", "a"]
+        {
             assert!(invalid.parse::<SecretSource>().is_err(), "{invalid}");
         }
     }
 
     #[test]
     fn key_selects_json_field() {
-        let extract =
-            |source: &str, text: &str| source.parse::<SecretSource>().unwrap().extract_value(text.into());
+        let extract = |source: &str, text: &str| {
+            source.parse::<SecretSource>().unwrap().extract_value(text.into())
+        };
         assert_eq!(extract("aws:a", r#"{"a":1}"#).as_deref(), Ok(r#"{"a":1}"#));
         assert_eq!(extract("aws:a#pin", r#"{"pin":1234,"b":2}"#).as_deref(), Ok("1234"));
         assert_eq!(extract("vault:a", r#"{"token":"x"}"#).as_deref(), Ok("x"));

@@ -33,7 +33,10 @@ fn spec_with_all_secrets() -> MonitorSpec {
 #[test]
 fn redact_hides_secrets_and_keeps_other_text() {
     let redacted_json = serde_json::to_string(&redact(&spec_with_all_secrets())).expect("JSON");
-    assert!(!redacted_json.contains("s3cret") && !redacted_json.contains("12345"), "{redacted_json}");
+    assert!(
+        !redacted_json.contains("s3cret") && !redacted_json.contains("12345"),
+        "{redacted_json}"
+    );
     for visible in ["q=1", "api_key=", "text/html", "user", "me", "proxy.test:3128", "public"] {
         assert!(redacted_json.contains(visible), "{visible} in {redacted_json}");
     }
@@ -119,7 +122,8 @@ fn restore_fails_when_destination_changes() {
         (json!({"tls": {"pins": ["00"]}}), "tls"),
         (json!({"kind": "tcp"}), "kind"),
     ] {
-        let problems = restore(redact(&bearer_spec(change.clone())), Some(&stored)).expect_err("refused");
+        let problems =
+            restore(redact(&bearer_spec(change.clone())), Some(&stored)).expect_err("refused");
         assert_eq!(problems[0].field, "http.auth.bearer", "{change}");
         assert!(problems[0].rule.contains(&format!("because {field} changes")), "{problems:?}");
         // The change is allowed if the user supplies the secret again.
@@ -180,8 +184,10 @@ fn editing_surrounding_text_cannot_reveal_secret() {
     let login =
         json!([{"expect": "login:"}, {"send": "me\r\n"}, {"expect": "word:"}, {"send": "a\r\n"}]);
     let stored = spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": login}}));
-    let redacted_steps = json!([{"send": format!("{MARKER}\r\n")}, {"send": format!("{MARKER}\r\n")}]);
-    let edited = spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": redacted_steps}}));
+    let redacted_steps =
+        json!([{"send": format!("{MARKER}\r\n")}, {"send": format!("{MARKER}\r\n")}]);
+    let edited =
+        spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": redacted_steps}}));
     assert!(restore(edited, Some(&stored)).is_err());
 }
 
@@ -200,7 +206,8 @@ fn dialogue_secret_not_restored_after_tls_downgrade() {
 
     let implicit_tls = tcp_spec(json!([login]), true);
     assert!(restore(redact(&plaintext), Some(&implicit_tls)).is_err());
-    let edited_expectations = tcp_spec(json!([{"expect": "2.."}, "starttls", login, {"expect": "ok"}]), false);
+    let edited_expectations =
+        tcp_spec(json!([{"expect": "2.."}, "starttls", login, {"expect": "ok"}]), false);
     assert_eq!(restore(redact(&edited_expectations), Some(&stored)), Ok(edited_expectations));
 }
 
@@ -245,7 +252,10 @@ fn placeholder_parameter_is_not_redacted() {
 #[test]
 fn legacy_redacted_header_is_restored() {
     let stored = flow_with_authorization("Bearer SEC123456{{a}}");
-    assert_eq!(restore(flow_with_authorization("Bearer __redacted__{{a}}"), Some(&stored)), Ok(stored));
+    assert_eq!(
+        restore(flow_with_authorization("Bearer __redacted__{{a}}"), Some(&stored)),
+        Ok(stored)
+    );
 }
 
 #[test]

@@ -19,7 +19,8 @@ pub fn max_slowdown_ratios(regions: &[Vec<Option<Micros>>]) -> Vec<Option<f64>> 
         let Some(&baseline) = sorted.get(sorted.len() / 4) else { continue };
         for (max_ratio, duration) in ratios.iter_mut().zip(durations) {
             let Some(us) = *duration else { continue };
-            let ratio = (us.as_micros() as f64 + NOISE_FLOOR_US) / (baseline.as_micros() as f64 + NOISE_FLOOR_US);
+            let ratio = (us.as_micros() as f64 + NOISE_FLOOR_US)
+                / (baseline.as_micros() as f64 + NOISE_FLOOR_US);
             *max_ratio = Some(((ratio * 100.0).round() / 100.0).max(max_ratio.unwrap_or(0.0)));
         }
     }

@@ -1,7 +1,7 @@
 //! Aggregates one region's results into chart points.
 
 use super::steps::Distribution;
-use super::{DAY_US, QuarterDaySummary, DurationBucket};
+use super::{DAY_US, DurationBucket, QuarterDaySummary};
 use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 
@@ -90,7 +90,11 @@ impl Chart {
         }
 
         point.totals.add(total.as_micros(), 1);
-        point.phases.iter_mut().zip(phases).for_each(|(distribution, phase)| distribution.add(phase, 1));
+        point
+            .phases
+            .iter_mut()
+            .zip(phases)
+            .for_each(|(distribution, phase)| distribution.add(phase, 1));
     }
 
     /// Adds the summary of a six-hour period.
@@ -100,8 +104,16 @@ impl Chart {
         point.degraded += quarter.degraded;
         point.failed += quarter.failed;
 
-        let to_micros = if quarter.has_merged_buckets { DurationBucket::as_merged_micros } else { DurationBucket::as_micros };
-        quarter.durations.0.iter().for_each(|(bucket, count)| point.totals.add(to_micros(*bucket), *count));
+        let to_micros = if quarter.has_merged_buckets {
+            DurationBucket::as_merged_micros
+        } else {
+            DurationBucket::as_micros
+        };
+        quarter
+            .durations
+            .0
+            .iter()
+            .for_each(|(bucket, count)| point.totals.add(to_micros(*bucket), *count));
         let count = quarter.ok + quarter.degraded;
         let phases = point.phases.iter_mut().zip(quarter.phase_medians);
         phases.for_each(|(distribution, phase)| distribution.add(phase, count));
@@ -109,7 +121,8 @@ impl Chart {
 
     /// Adds a summary's half-hourly median durations, without its outcome counts.
     pub fn add_half_hour_medians(&mut self, start: TimestampMicros, quarter: &QuarterDaySummary) {
-        let count = (quarter.ok + quarter.degraded).div_ceil(quarter.half_hour_medians.len() as u32);
+        let count =
+            (quarter.ok + quarter.degraded).div_ceil(quarter.half_hour_medians.len() as u32);
         for (index, median) in quarter.half_hour_medians.iter().enumerate() {
             if let Some(point) = self.point_at(start + index as i64 * HALF_HOUR) {
                 point.totals.add(median.as_micros(), count);
@@ -120,7 +133,9 @@ impl Chart {
     /// Returns the number of successful checks in the chart, and the total of successful and failed
     /// checks.
     pub fn success_and_total_counts(&self) -> (u64, u64) {
-        let sum = |count: fn(&PointAccumulator) -> u32| self.points.iter().map(|point| u64::from(count(point))).sum::<u64>();
+        let sum = |count: fn(&PointAccumulator) -> u32| {
+            self.points.iter().map(|point| u64::from(count(point))).sum::<u64>()
+        };
         let succeeded = sum(|point| point.ok + point.degraded);
         (succeeded, succeeded + sum(|point| point.failed))
     }

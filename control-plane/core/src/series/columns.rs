@@ -43,7 +43,8 @@ impl Column {
 
         // Compression only fails for an invalid configuration, so the errors below are ignored.
         let config = ChunkConfig::default();
-        let narrow: Result<Vec<i32>, _> = values.iter().map(|value| i32::try_from(*value)).collect();
+        let narrow: Result<Vec<i32>, _> =
+            values.iter().map(|value| i32::try_from(*value)).collect();
         match narrow {
             Ok(values) => Self {
                 narrow: simple_compress(&values, &config).unwrap_or_default(),
@@ -67,15 +68,16 @@ impl Column {
             let narrow = simple_decompress::<i32>(&self.narrow).map_err(UnpackError::new)?;
             narrow.into_iter().map(i64::from).collect()
         } else {
-            let value_at = |index: usize| self.step.wrapping_mul(index as i64).wrapping_add(self.first);
+            let value_at =
+                |index: usize| self.step.wrapping_mul(index as i64).wrapping_add(self.first);
             (0..rows).map(value_at).collect()
         };
 
         if values.len() == rows {
-Ok(values)
-} else {
-Err(UnpackError(format!("a column has {} of {rows} numbers", values.len())))
-}
+            Ok(values)
+        } else {
+            Err(UnpackError(format!("a column has {} of {rows} numbers", values.len())))
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Packed storage for all checks in a series that were due on one UTC day.
 
 use super::columns::{Column, UnpackError};
-use super::facts::{CheckAttributes, AttributeTable};
+use super::facts::{AttributeTable, CheckAttributes};
 use super::{DurationBucket, StoredCheck};
 use crate::history::BatchWatermark;
 use crate::ids::MonitorId;
@@ -75,7 +75,9 @@ impl PackedCheck {
 
     /// Returns the sum of the phase durations.
     fn phase_sum(&self) -> DurationBucket {
-        DurationBucket::from_micros(Some(self.phases.iter().filter_map(|phase| phase.as_micros()).sum()))
+        DurationBucket::from_micros(Some(
+            self.phases.iter().filter_map(|phase| phase.as_micros()).sum(),
+        ))
     }
 }
 
@@ -87,7 +89,9 @@ fn encode_lag(received_at: Timestamp, through: BatchWatermark) -> i64 {
     match through {
         BatchWatermark::Absent => 0,
         BatchWatermark::Pruned => 1,
-        BatchWatermark::Reported(through) => 2 + ((received_at - through).as_millis() + MAX_CLOCK_LEAD_MS).max(0),
+        BatchWatermark::Reported(through) => {
+            2 + ((received_at - through).as_millis() + MAX_CLOCK_LEAD_MS).max(0)
+        }
     }
 }
 
@@ -107,7 +111,9 @@ impl DaySegment {
                 body_bytes: row.body_bytes,
                 arrival_delay: received_at - row.due.floor_millis(),
                 encoded_lag: encode_lag(received_at, complete_through),
-                attributes_index: self.attributes.intern(CheckAttributes::from_result(agent_id, row)),
+                attributes_index: self
+                    .attributes
+                    .intern(CheckAttributes::from_result(agent_id, row)),
             });
         }
 
@@ -120,8 +126,8 @@ impl DaySegment {
     /// Drops the response data from each check that has the same result as both of its neighbours.
     fn drop_repeated_responses(&mut self) {
         for index in 1..self.checks.len().saturating_sub(1) {
-            let [previous, current, next] =
-                [index - 1, index, index + 1].map(|i| self.attributes.get(self.checks[i].attributes_index));
+            let [previous, current, next] = [index - 1, index, index + 1]
+                .map(|i| self.attributes.get(self.checks[i].attributes_index));
             if let Some(stripped) = current.without_response()
                 && current.has_same_result(previous)
                 && current.has_same_result(next)
@@ -165,9 +171,9 @@ impl DaySegment {
             complete_through: match check.encoded_lag {
                 0 => BatchWatermark::Absent,
                 1 => BatchWatermark::Pruned,
-                lag => {
-                    BatchWatermark::Reported(received_at - TimeDelta::from_millis(lag - 2 - MAX_CLOCK_LEAD_MS))
-                }
+                lag => BatchWatermark::Reported(
+                    received_at - TimeDelta::from_millis(lag - 2 - MAX_CLOCK_LEAD_MS),
+                ),
             },
             row: NewResult {
                 monitor_id,
@@ -196,14 +202,15 @@ impl DaySegment {
         let mut checks_since_failure = EXACT_CHECKS_AFTER_FAILURE;
 
         for check in &self.checks {
-            let is_routine =
-                self.outcome(check) == i64::from(Outcome::Ok as i32) && check.confirmation_index == 0;
+            let is_routine = self.outcome(check) == i64::from(Outcome::Ok as i32)
+                && check.confirmation_index == 0;
             checks_since_failure = if is_routine { checks_since_failure + 1 } else { 0 };
             let is_exact = checks_since_failure <= EXACT_CHECKS_AFTER_FAILURE;
-            let attributes_index = *new_indices[check.attributes_index as usize].get_or_insert_with(|| {
-                used_indices.push(check.attributes_index);
-                used_indices.len() as i64 - 1
-            });
+            let attributes_index = *new_indices[check.attributes_index as usize]
+                .get_or_insert_with(|| {
+                    used_indices.push(check.attributes_index);
+                    used_indices.len() as i64 - 1
+                });
             let row = encode_row(check, is_exact, attributes_index);
             columns.iter_mut().zip(row).for_each(|(column, value)| column.push(value));
         }
@@ -228,13 +235,14 @@ impl DaySegment {
             return Err(UnpackError(format!("it has {} columns", columns.len())));
         }
 
-        let checks = (0..rows).map(|row| decode_row(std::array::from_fn(|column| columns[column][row])));
+        let checks =
+            (0..rows).map(|row| decode_row(std::array::from_fn(|column| columns[column][row])));
         let checks: Vec<_> = checks.collect();
         if checks.iter().all(|check| (check.attributes_index as usize) < attributes.len()) {
-Ok(Self { attributes, checks })
-} else {
-Err(UnpackError("a check has no facts".to_owned()))
-}
+            Ok(Self { attributes, checks })
+        } else {
+            Err(UnpackError("a check has no facts".to_owned()))
+        }
     }
 }
 

@@ -44,7 +44,8 @@ pub(super) struct CheckAttributes {
 
 impl CheckAttributes {
     pub(super) fn from_result(agent_id: String, row: NewResult) -> Self {
-        let confirmation = (!row.confirmation_id.is_nil()).then(|| row.confirmation_id.as_bytes().to_vec());
+        let confirmation =
+            (!row.confirmation_id.is_nil()).then(|| row.confirmation_id.as_bytes().to_vec());
         Self {
             outcome: row.outcome,
             reason: row.reason,
@@ -82,10 +83,11 @@ impl CheckAttributes {
     pub(super) fn without_response(&self) -> Option<Self> {
         let failure_details = self.details.as_deref().filter(|_| self.reason.is_some());
         let decoded = failure_details.and_then(|bytes| wire::Details::decode(bytes).ok());
-        let stripped_details = decoded.filter(|details| !details.headers.is_empty()).map(|mut details| {
-            details.headers.clear();
-            details.encode_to_vec()
-        });
+        let stripped_details =
+            decoded.filter(|details| !details.headers.is_empty()).map(|mut details| {
+                details.headers.clear();
+                details.encode_to_vec()
+            });
         (self.sample.is_some() || stripped_details.is_some()).then(|| {
             let details = stripped_details.or_else(|| self.details.clone());
             Self { sample: None, details, ..self.clone() }
@@ -164,7 +166,8 @@ impl AttributeTable {
 
     /// Encodes and compresses the entries at `indices`, in that order.
     pub(super) fn pack(&self, indices: &[u32]) -> Vec<u8> {
-        let list = AttributeList { facts: indices.iter().map(|index| self.get(*index).clone()).collect() };
+        let list =
+            AttributeList { facts: indices.iter().map(|index| self.get(*index).clone()).collect() };
         let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
         // Writing to a `Vec` cannot fail.
         match encoder.write_all(&list.encode_to_vec()) {

@@ -1,6 +1,6 @@
 //! A histogram that summarises the checks of any number of series and days in a few kilobytes.
 
-use super::{QuarterDaySummary, DurationBucket, DaySummary, UnpackError, unpack_timings};
+use super::{DaySummary, DurationBucket, QuarterDaySummary, UnpackError, unpack_timings};
 use crate::latency::Timing;
 use crate::time::{Micros, Timestamp};
 use crate::uptime::intersection;
@@ -32,7 +32,10 @@ impl Histogram {
     pub fn merge(&mut self, other: &Self) {
         self.failed += other.failed;
         self.successes.resize(self.successes.len().max(other.successes.len()), 0);
-        self.successes.iter_mut().zip(&other.successes).for_each(|(count, other_count)| *count += other_count);
+        self.successes
+            .iter_mut()
+            .zip(&other.successes)
+            .for_each(|(count, other_count)| *count += other_count);
     }
 
     pub fn success_count(&self) -> u64 {
@@ -84,12 +87,13 @@ impl RangeHistogram {
         segment: Option<&[u8]>,
     ) -> Result<(), UnpackError> {
         for (index, quarter) in DaySummary::unpack(summary)?.quarters.iter().enumerate() {
-            let [start, end] = [index, index + 1].map(|boundary| DaySummary::quarter_start(day, boundary).to_millis());
+            let [start, end] = [index, index + 1]
+                .map(|boundary| DaySummary::quarter_start(day, boundary).to_millis());
             let covered = intersection(&(start..end), &self.range);
             match segment.filter(|_| !covered.is_empty() && covered != (start..end)) {
-                Some(body) => {
-                    unpack_timings(body, &covered)?.iter().for_each(|timing| self.checks.add_check(timing))
-                }
+                Some(body) => unpack_timings(body, &covered)?
+                    .iter()
+                    .for_each(|timing| self.checks.add_check(timing)),
                 None if covered.contains(&(start + (end - start) / 2)) => {
                     self.checks.add_quarter(quarter)
                 }

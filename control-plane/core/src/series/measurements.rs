@@ -36,7 +36,8 @@ impl MeasurementChart {
             if !self.series.contains_key(name) && self.series.len() < MAX_NAMES {
                 self.series.insert(name.to_owned(), vec![(0.0, 0); self.point_count]);
             }
-            if let Some((mean, count)) = self.series.get_mut(name).map(|points| &mut points[index]) {
+            if let Some((mean, count)) = self.series.get_mut(name).map(|points| &mut points[index])
+            {
                 // Update the mean incrementally, because a running sum could overflow.
                 *count += 1;
                 *mean += value / f64::from(*count) - *mean / f64::from(*count);

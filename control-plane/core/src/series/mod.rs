@@ -14,8 +14,8 @@ mod columns;
 mod day;
 mod facts;
 mod histogram;
-mod state_spans;
 mod measurements;
+mod state_spans;
 mod steps;
 mod summary;
 mod timings;
@@ -29,10 +29,10 @@ pub use chart::{Chart, ChartPoint, PointState};
 pub use columns::UnpackError;
 pub use day::{DaySegment, PackedCheck};
 pub use histogram::{Histogram, RangeHistogram};
-pub use state_spans::{RegionStateSpan, build_state_spans};
 pub use measurements::MeasurementChart;
+pub use state_spans::{RegionStateSpan, build_state_spans};
 pub use steps::DurationBucket;
-pub use summary::{QUARTERS_PER_DAY, QuarterDaySummary, DaySummary};
+pub use summary::{DaySummary, QUARTERS_PER_DAY, QuarterDaySummary};
 pub use timings::unpack_timings;
 
 /// Length of a UTC day in microseconds.

@@ -27,7 +27,8 @@ impl DurationBucket {
             None => Self::NONE,
             Some(micros) if micros <= Micros::ZERO => Self(1),
             Some(micros) => {
-                let exponent = ((micros.as_micros() as f64).ln() / GROWTH_FACTOR.ln()).round() as u16;
+                let exponent =
+                    ((micros.as_micros() as f64).ln() / GROWTH_FACTOR.ln()).round() as u16;
                 Self(exponent.saturating_add(2).min(BUCKET_COUNT - 1))
             }
         }
@@ -35,7 +36,8 @@ impl DurationBucket {
 
     /// Returns the duration in microseconds, or `None` if it is missing.
     pub fn as_micros(self) -> Option<Micros> {
-        (self.0 > 0).then(|| Micros::from_micros(BUCKET_MICROS[usize::from(self.0.min(BUCKET_COUNT - 1))]))
+        (self.0 > 0)
+            .then(|| Micros::from_micros(BUCKET_MICROS[usize::from(self.0.min(BUCKET_COUNT - 1))]))
     }
 
     /// Returns the duration in microseconds for a bucket that was merged with the bucket below it.

@@ -65,7 +65,8 @@ impl DaySummary {
     pub fn from_segment(day: &DaySegment) -> Self {
         let mut summary = Self::default();
         let mut phases: [[Distribution; 5]; QUARTERS_PER_DAY] = Default::default();
-        let mut half_hours: [[Distribution; HALF_HOURS_PER_QUARTER]; QUARTERS_PER_DAY] = Default::default();
+        let mut half_hours: [[Distribution; HALF_HOURS_PER_QUARTER]; QUARTERS_PER_DAY] =
+            Default::default();
 
         for check in day.checks().iter().filter(|check| check.confirmation_index == 0) {
             let time_of_day_us = check.due.rem_euclid(DAY_US);
@@ -92,7 +93,8 @@ impl DaySummary {
         for (index, quarter) in summary.quarters.iter_mut().enumerate() {
             quarter.durations.compact();
             quarter.phase_medians = std::array::from_fn(|phase| phases[index][phase].median());
-            quarter.half_hour_medians = std::array::from_fn(|half| half_hours[index][half].median());
+            quarter.half_hour_medians =
+                std::array::from_fn(|half| half_hours[index][half].median());
         }
         summary
     }
@@ -106,10 +108,11 @@ impl DaySummary {
     pub fn pack(&self) -> Vec<u8> {
         let quarters = self.quarters.iter().map(|quarter| {
             let mut previous = 0;
-            let medians = quarter.phase_medians.iter().chain(&quarter.half_hour_medians).map(|bucket| {
-                let bucket = i32::from(bucket.0);
-                bucket - std::mem::replace(&mut previous, bucket)
-            });
+            let medians =
+                quarter.phase_medians.iter().chain(&quarter.half_hour_medians).map(|bucket| {
+                    let bucket = i32::from(bucket.0);
+                    bucket - std::mem::replace(&mut previous, bucket)
+                });
             let medians = medians.collect();
 
             let mut previous = 0;

@@ -22,9 +22,7 @@ pub fn unpack_timings(body: &[u8], range: &Range<Timestamp>) -> Result<Vec<Timin
     let packed = PackedSegment::decode(body).map_err(UnpackError::new)?;
     let unpack_column = |index: usize| {
         let column = packed.columns.get(index);
-        column
-            .ok_or_else(|| UnpackError::new("a column is missing"))?
-            .unpack(packed.rows as usize)
+        column.ok_or_else(|| UnpackError::new("a column is missing"))?.unpack(packed.rows as usize)
     };
     let due_times = unpack_column(DUE_COLUMN)?;
     let confirmations = unpack_column(CONFIRMATION_COLUMN)?;
@@ -34,17 +32,21 @@ pub fn unpack_timings(body: &[u8], range: &Range<Timestamp>) -> Result<Vec<Timin
     let phases = PHASE_COLUMNS.map(unpack_column).collect::<Result<Vec<_>, _>>()?;
 
     let to_micros = |bucket: i64| DurationBucket(u16::try_from(bucket).unwrap_or(0)).as_micros();
-    let [first, end] =
-        [range.start, range.end].map(|at| due_times.partition_point(|due_us| due_us / 1_000 < at.as_millis()));
+    let [first, end] = [range.start, range.end]
+        .map(|at| due_times.partition_point(|due_us| due_us / 1_000 < at.as_millis()));
 
     let mut timings = Vec::new();
     for row in (first..end).filter(|row| confirmations[*row] == 0) {
-        let index = u32::try_from(attribute_indices[row]).ok().filter(|index| (*index as usize) < attributes.len());
+        let index = u32::try_from(attribute_indices[row])
+            .ok()
+            .filter(|index| (*index as usize) < attributes.len());
         let index = index.ok_or_else(|| UnpackError::new("a check has no facts"))?;
-        let phase_sum = phases.iter().filter_map(|phase| to_micros(phase[row])).reduce(Micros::saturating_add);
+        let phase_sum =
+            phases.iter().filter_map(|phase| to_micros(phase[row])).reduce(Micros::saturating_add);
         // The total is stored as an offset from the bucket of the phase sum.
-        let duration_us =
-            phase_sum.or_else(|| to_micros(totals[row] + i64::from(DurationBucket::from_micros(Some(Micros::ZERO)).0)));
+        let duration_us = phase_sum.or_else(|| {
+            to_micros(totals[row] + i64::from(DurationBucket::from_micros(Some(Micros::ZERO)).0))
+        });
         timings.extend(Timing::new(
             TimestampMicros::from_micros(due_times[row]),
             attributes.get(index).outcome,

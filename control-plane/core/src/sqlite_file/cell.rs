@@ -51,7 +51,11 @@ pub(super) fn parse(
         end = read_varint(page, offset)?.1;
     } else {
         let (payload_len, next_offset) = read_varint(page, offset)?;
-        offset = if kind == PageKind::TableLeaf { read_varint(page, next_offset)?.1 } else { next_offset };
+        offset = if kind == PageKind::TableLeaf {
+            read_varint(page, next_offset)?.1
+        } else {
+            next_offset
+        };
         let payload_len = usize::try_from(i32::try_from(payload_len).ok()?).ok()?;
         let local_len = local_payload_len(layout, kind, payload_len);
         end += offset + local_len;
@@ -83,5 +87,9 @@ fn local_payload_len(layout: &Layout, kind: PageKind, payload_len: usize) -> usi
 fn overflow_chain(layout: &Layout, first_page: u32, bytes: usize) -> OverflowChain {
     let bytes_per_page = layout.usable_size - 4;
     let page_count = bytes.div_ceil(bytes_per_page);
-    OverflowChain { first_page, page_count, last_page_len: 4 + bytes - (page_count - 1) * bytes_per_page }
+    OverflowChain {
+        first_page,
+        page_count,
+        last_page_len: 4 + bytes - (page_count - 1) * bytes_per_page,
+    }
 }

@@ -49,14 +49,17 @@ impl LeafPage {
         let mut pointers_end = start + 8;
         let mut freeblock = 0;
         let mut fragmented = 0;
-        let mut used_offsets: BTreeSet<usize> = (0..start + 8).chain(layout.usable_size..page.len()).collect();
+        let mut used_offsets: BTreeSet<usize> =
+            (0..start + 8).chain(layout.usable_size..page.len()).collect();
 
         for (payload, gap) in rows {
             let mut cell = [encode_varint(*payload), vec![1]].concat();
             cell.resize(cell.len() + payload, b'r');
             cell.resize(cell.len().max(4), b'r');
             let gap = if *gap < 4 && fragmented + gap > MAX_FRAGMENTED_BYTES { 0 } else { *gap };
-            if content_start < pointers_end + 2 + gap + cell.len() || *payload > layout.usable_size - 35 {
+            if content_start < pointers_end + 2 + gap + cell.len()
+                || *payload > layout.usable_size - 35
+            {
                 break;
             }
 
@@ -73,7 +76,9 @@ impl LeafPage {
             content_start -= cell.len();
             page[content_start..content_start + cell.len()].copy_from_slice(&cell);
             write_u16(&mut page, pointers_end, content_start);
-            used_offsets.extend((content_start..content_start + cell.len()).chain(pointers_end..pointers_end + 2));
+            used_offsets.extend(
+                (content_start..content_start + cell.len()).chain(pointers_end..pointers_end + 2),
+            );
             pointers_end += 2;
         }
 
@@ -183,7 +188,10 @@ fn long_row_reports_overflow_chain() {
     write_u16(&mut page, 8, start);
 
     let node = BTreePage::parse(&layout, 2, &page).unwrap();
-    assert_eq!(node.overflow_chains, [OverflowChain { first_page: 7, page_count: 2, last_page_len: 512 }]);
+    assert_eq!(
+        node.overflow_chains,
+        [OverflowChain { first_page: 7, page_count: 2, last_page_len: 512 }]
+    );
     assert_eq!(node.unused.first(), Some(&(10..start)));
     assert_eq!(node.unused.len(), 1);
 }

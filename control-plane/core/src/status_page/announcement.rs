@@ -3,7 +3,7 @@
 //! An occurrence is identified by its start and end times, so replacing a window doesn't repeat the
 //! announcement, and windows with the same times share a post.
 
-use super::{Post, PostKind, PostState, StatusPage, MAX_TITLE_CHARS, MAX_UPDATES, Update};
+use super::{MAX_TITLE_CHARS, MAX_UPDATES, Post, PostKind, PostState, StatusPage, Update};
 use crate::ids::StatusPostId;
 use crate::notification::Labels;
 use crate::notification::suppression::Suppression;
@@ -80,27 +80,38 @@ pub fn plan_changes(
     let mut unscheduled = Vec::new();
     for existing in announced {
         match upcoming.remove(&(existing.time.start, existing.time.end)) {
-            _ if existing.time.end <= now => changes.push(AnnouncementChange::Expire(existing.time.clone())),
+            _ if existing.time.end <= now => {
+                changes.push(AnnouncementChange::Expire(existing.time.clone()))
+            }
             None => unscheduled.push(existing),
-            Some((desired, _)) if desired != *existing => changes.push(AnnouncementChange::Revise(desired)),
+            Some((desired, _)) if desired != *existing => {
+                changes.push(AnnouncementChange::Revise(desired))
+            }
             Some(_) => {}
         }
     }
 
-    let mut unannounced: Vec<Occurrence> =
-        upcoming.into_values().filter_map(|(occurrence, is_next)| is_next.then_some(occurrence)).collect();
+    let mut unannounced: Vec<Occurrence> = upcoming
+        .into_values()
+        .filter_map(|(occurrence, is_next)| is_next.then_some(occurrence))
+        .collect();
     for old in unscheduled {
-        let successors = unannounced.iter().enumerate().filter(|(_, new)| new.can_replace(old, now));
+        let successors =
+            unannounced.iter().enumerate().filter(|(_, new)| new.can_replace(old, now));
         let nearest = successors.min_by_key(|(_, new)| new.time.start.abs_diff(old.time.start));
         changes.push(match nearest.map(|(index, _)| index) {
-            Some(index) => AnnouncementChange::Reschedule(old.time.clone(), unannounced.remove(index)),
+            Some(index) => {
+                AnnouncementChange::Reschedule(old.time.clone(), unannounced.remove(index))
+            }
             None => AnnouncementChange::Withdraw(old.time.clone()),
         });
     }
 
     if page.published && page.maintenance != MaintenanceNotice::Hidden {
         let remaining_capacity = MAX_ANNOUNCEMENTS.saturating_sub(announced.len());
-        changes.extend(unannounced.into_iter().take(remaining_capacity).map(AnnouncementChange::Announce));
+        changes.extend(
+            unannounced.into_iter().take(remaining_capacity).map(AnnouncementChange::Announce),
+        );
     }
     changes
 }
@@ -115,17 +126,25 @@ fn upcoming_occurrences(
     let mut occurrences = BTreeMap::new();
     for RecurringWindow { suppression, occurrence_times } in windows {
         let is_covered = |name: &String| {
-            monitors.get(name).is_some_and(|labels| suppression.matchers.matches_monitor(name, labels))
+            monitors
+                .get(name)
+                .is_some_and(|labels| suppression.matchers.matches_monitor(name, labels))
         };
-        let components: Vec<_> = page.components().filter(|component| component.monitors.iter().any(is_covered)).collect();
+        let components: Vec<_> = page
+            .components()
+            .filter(|component| component.monitors.iter().any(is_covered))
+            .collect();
         let title: String = match page.maintenance {
             MaintenanceNotice::Named => suppression.text.chars().take(MAX_TITLE_CHARS).collect(),
             MaintenanceNotice::Unnamed | MaintenanceNotice::Hidden => DEFAULT_TITLE.to_owned(),
         };
 
-        for (index, time) in occurrence_times.iter().enumerate().filter(|_| !components.is_empty()) {
-            let new = Occurrence { time: time.clone(), title: title.clone(), components: Vec::new() };
-            let (occurrence, is_next) = occurrences.entry((time.start, time.end)).or_insert((new, false));
+        for (index, time) in occurrence_times.iter().enumerate().filter(|_| !components.is_empty())
+        {
+            let new =
+                Occurrence { time: time.clone(), title: title.clone(), components: Vec::new() };
+            let (occurrence, is_next) =
+                occurrences.entry((time.start, time.end)).or_insert((new, false));
             occurrence.components.extend(components.iter().map(|component| component.name.clone()));
             occurrence.components.sort();
             occurrence.components.dedup();
@@ -151,13 +170,15 @@ impl Occurrence {
     pub fn reschedule(&self, post: &mut Post, now: Timestamp) -> Option<Timestamp> {
         (post.title, post.components) = (self.title.clone(), self.components.clone());
         let has_started = post.starts_at <= now && self.time.start <= now;
-        let times = (if has_started { post.starts_at } else { self.time.start }, Some(self.time.end));
+        let times =
+            (if has_started { post.starts_at } else { self.time.start }, Some(self.time.end));
         if times == (post.starts_at, post.ends_at) {
             return None;
         }
 
         (post.starts_at, post.ends_at) = times;
-        let state = if post.is_in_progress(now) { PostState::InProgress } else { PostState::Scheduled };
+        let state =
+            if post.is_in_progress(now) { PostState::InProgress } else { PostState::Scheduled };
         let at = next_update_at(post, now);
         let text = "The time of this work has changed.".to_owned();
         // Leave room for this update and for a later withdrawal.

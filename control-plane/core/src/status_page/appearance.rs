@@ -1,6 +1,6 @@
 //! Status page branding: the logo, colour, header links and the sites allowed to embed the page.
 
-use super::{Colour, validate_line, logo};
+use super::{Colour, logo, validate_line};
 use crate::notification::is_email_address;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -43,13 +43,18 @@ impl Appearance {
     /// kept for `validate` to report.
     pub fn normalised(self) -> Self {
         let non_blank = |text: Option<String>| text.filter(|text| !text.trim().is_empty());
-        let normalise_link = |PageLink { title, url }| PageLink { title, url: safe_link_url(&url).unwrap_or(url) };
+        let normalise_link =
+            |PageLink { title, url }| PageLink { title, url: safe_link_url(&url).unwrap_or(url) };
         Self {
             logo: non_blank(self.logo).map(|text| logo::from_base64(&text).unwrap_or(text)),
             colour: non_blank(self.colour)
                 .map(|text| Colour::parse(&text).map_or(text, |colour| colour.to_string())),
             links: self.links.into_iter().map(normalise_link).collect(),
-            embed_in: self.embed_in.into_iter().map(|text| parse_embed_origin(&text).unwrap_or(text)).collect(),
+            embed_in: self
+                .embed_in
+                .into_iter()
+                .map(|text| parse_embed_origin(&text).unwrap_or(text))
+                .collect(),
         }
     }
 
@@ -65,9 +70,10 @@ impl Appearance {
             problems.push(FieldProblem::new("colour", "must be a colour such as #0a7c5a"));
         }
 
-        for (field, count, max) in
-            [("links", self.links.len(), MAX_LINKS), ("embed_in", self.embed_in.len(), MAX_EMBED_ORIGINS)]
-        {
+        for (field, count, max) in [
+            ("links", self.links.len(), MAX_LINKS),
+            ("embed_in", self.embed_in.len(), MAX_EMBED_ORIGINS),
+        ] {
             if count > max {
                 problems.push(FieldProblem::new(field, format!("must be at most {max}")));
             }

@@ -28,8 +28,10 @@ impl Colour {
     pub fn readable_on(self, background: Self) -> Self {
         let blend_target: u8 = if background.luminance() > 0.5 { 0 } else { 255 };
         let shade = |step: u32| {
-            let mix =
-                |channel: u8| (u32::from(channel) * (SHADE_COUNT - step) + u32::from(blend_target) * step) / SHADE_COUNT;
+            let mix = |channel: u8| {
+                (u32::from(channel) * (SHADE_COUNT - step) + u32::from(blend_target) * step)
+                    / SHADE_COUNT
+            };
             Self(self.0.map(|channel| u8::try_from(mix(channel)).unwrap_or(blend_target)))
         };
         (0..SHADE_COUNT)

@@ -26,7 +26,11 @@ pub struct MonitorFacts {
 
 /// Returns the state of a component. `has_missing_monitor` is set if the component refers to a
 /// monitor that doesn't exist.
-pub(super) fn component_state(monitors: &[&MonitorFacts], has_missing_monitor: bool, now: Timestamp) -> ComponentState {
+pub(super) fn component_state(
+    monitors: &[&MonitorFacts],
+    has_missing_monitor: bool,
+    now: Timestamp,
+) -> ComponentState {
     let states = Vec::from_iter(monitors.iter().map(|monitor| monitor.public_state(now)));
     match states.iter().max() {
         Some(State::Down) => ComponentState::Disrupted,
@@ -58,11 +62,16 @@ impl MonitorFacts {
 
         let Some(evaluation) = &self.evaluation else { return state };
         let is_recovery_unproven = self.verdict != Verdict::Down
-            && self.open_incidents.iter().any(|incident| incident.is_visible() && incident.recovery_proof(evaluation).is_none());
-        let is_failing = |region: &RegionView| matches!(region.state, RegionState::Down | RegionState::Degraded);
+            && self.open_incidents.iter().any(|incident| {
+                incident.is_visible() && incident.recovery_proof(evaluation).is_none()
+            });
+        let is_failing =
+            |region: &RegionView| matches!(region.state, RegionState::Down | RegionState::Degraded);
         match state {
             _ if evaluation.is_partial_failure() => state.max(State::Degraded),
-            State::Up if is_recovery_unproven && evaluation.regions.iter().any(is_failing) => State::Degraded,
+            State::Up if is_recovery_unproven && evaluation.regions.iter().any(is_failing) => {
+                State::Degraded
+            }
             _ if is_recovery_unproven => State::Unresolved,
             // Prefer the fresh evaluation, because the stored verdict persists while an edit
             // restarts the checks.
@@ -74,7 +83,8 @@ impl MonitorFacts {
     /// Returns the state to show while the monitor is down. A recent outage keeps the pre-incident
     /// state, unless it has continued past the end of a maintenance window.
     fn outage_state(&self, now: Timestamp) -> State {
-        let outages = self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
+        let outages =
+            self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
         let start = outages.map(|incident| incident.started_at).fold(self.since, Timestamp::min);
         let recorded = self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
         let start = recorded.map_or(start, |outage| outage.start);

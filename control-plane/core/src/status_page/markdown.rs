@@ -30,9 +30,9 @@ pub fn to_plain_text(text: &str) -> String {
             Event::Text(text) | Event::Code(text) => output.push_str(&text),
             Event::Start(Tag::Link { dest_url, .. }) => open_link = Some((output.len(), dest_url)),
             Event::End(TagEnd::Link) => {
-                let labelled_link = open_link
-                    .take()
-                    .filter(|(label_start, url)| safe_link_url(&output[*label_start..]).as_deref() != Some(&**url));
+                let labelled_link = open_link.take().filter(|(label_start, url)| {
+                    safe_link_url(&output[*label_start..]).as_deref() != Some(&**url)
+                });
                 output.extend(labelled_link.map(|(_, url)| format!(" ({url})")));
             }
             Event::Start(Tag::List(first_number)) => list_counters.push(first_number),
@@ -71,8 +71,8 @@ fn sanitised_events(text: &str) -> Vec<Event<'_>> {
         match event {
             Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
                 link_bytes += dest_url.len();
-                let url =
-                    safe_link_url(&dest_url).filter(|_| open_links.is_empty() && link_bytes <= MAX_TOTAL_LINK_BYTES);
+                let url = safe_link_url(&dest_url)
+                    .filter(|_| open_links.is_empty() && link_bytes <= MAX_TOTAL_LINK_BYTES);
                 events.extend(url.clone().map(link_start));
                 open_links.push(url);
             }
@@ -95,7 +95,9 @@ fn sanitised_events(text: &str) -> Vec<Event<'_>> {
             Event::End(TagEnd::HtmlBlock) => events.push(Event::End(TagEnd::Paragraph)),
             Event::Html(text) | Event::InlineHtml(text) => events.push(Event::Text(text)),
             Event::SoftBreak => events.push(Event::HardBreak),
-            Event::Text(text) if open_links.is_empty() && !in_code_block => push_autolinked_text(&text, &mut events),
+            Event::Text(text) if open_links.is_empty() && !in_code_block => {
+                push_autolinked_text(&text, &mut events)
+            }
             Event::Start(Tag::CodeBlock(_)) | Event::End(TagEnd::CodeBlock) => {
                 in_code_block = !in_code_block;
                 events.push(event);

@@ -12,31 +12,36 @@
 pub mod announcement;
 mod appearance;
 mod colour;
+mod live_state;
 pub mod logo;
 pub mod markdown;
 mod page;
 mod password;
-mod scheduling;
 mod post;
-mod live_state;
 mod renames;
 mod response_times;
+mod scheduling;
 mod snapshot;
 mod subscriber;
 
 pub use announcement::MaintenanceNotice;
 pub use appearance::{Appearance, PageLink};
 pub use colour::Colour;
+pub use live_state::MonitorFacts;
 pub use page::{
-    MAX_GROUPS, ComponentGroup, MAX_NETWORKS, MAX_MONITORS_PER_COMPONENT, MAX_COMPONENTS, Component, ComponentStateOverride, StatusPage, MAX_TITLE_CHARS,
+    Component, ComponentGroup, ComponentStateOverride, MAX_COMPONENTS, MAX_GROUPS,
+    MAX_MONITORS_PER_COMPONENT, MAX_NETWORKS, MAX_TITLE_CHARS, StatusPage,
 };
 pub use password::{PagePassword, PasswordChange};
-pub use scheduling::{PageKey, DeliveryLimits};
-pub use post::{Post, PostKind, PostState, MAX_UPDATE_CHARS, MAX_UPDATES, Update};
-pub use live_state::MonitorFacts;
+pub use post::{MAX_UPDATE_CHARS, MAX_UPDATES, Post, PostKind, PostState, Update};
 pub use renames::renamed_components;
-pub use response_times::{PublicRegion, RegionResponseTimes, ResponseTimes, MAX_CHARTED_COMPONENTS};
-pub use snapshot::{HISTORY_DAYS, DailyUptime, ComponentStatus, ComponentState, PageSnapshot, build_snapshot};
+pub use response_times::{
+    MAX_CHARTED_COMPONENTS, PublicRegion, RegionResponseTimes, ResponseTimes,
+};
+pub use scheduling::{DeliveryLimits, PageKey};
+pub use snapshot::{
+    ComponentState, ComponentStatus, DailyUptime, HISTORY_DAYS, PageSnapshot, build_snapshot,
+};
 pub use subscriber::{SubscriberKind, build_post_email, find_update};
 
 use crate::notification::suppression::validate_single_line;

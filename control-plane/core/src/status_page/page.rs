@@ -1,7 +1,7 @@
 //! The configuration of a status page.
 
 use super::{
-    Appearance, MaintenanceNotice, PagePassword, PublicRegion, validate_line, response_times,
+    Appearance, MaintenanceNotice, PagePassword, PublicRegion, response_times, validate_line,
 };
 use crate::words::words;
 use hyperverge_protocol::egress::Cidr;
@@ -47,7 +47,7 @@ pub struct StatusPage {
 pub struct ComponentGroup {
     pub name: String,
     #[serde(rename = "parts")]
-pub components: Vec<Component>,
+    pub components: Vec<Component>,
 }
 
 /// A service listed on a status page under its customer-facing name.
@@ -82,16 +82,23 @@ impl StatusPage {
     }
 
     pub fn components_mut(&mut self) -> impl Iterator<Item = &mut Component> {
-        self.ungrouped.iter_mut().chain(self.groups.iter_mut().flat_map(|group| &mut group.components))
+        self.ungrouped
+            .iter_mut()
+            .chain(self.groups.iter_mut().flat_map(|group| &mut group.components))
     }
 
     /// Returns each component with its field path in an API request.
     pub fn components_with_paths(&self) -> impl Iterator<Item = (String, &Component)> {
         let groups = self.groups.iter().enumerate();
         let groups = groups.map(|(index, group)| (format!("groups[{index}]."), &group.components));
-        [(String::new(), &self.ungrouped)].into_iter().chain(groups).flat_map(|(prefix, components)| {
-            components.iter().enumerate().map(move |(index, component)| (format!("{prefix}parts[{index}]"), component))
-        })
+        [(String::new(), &self.ungrouped)].into_iter().chain(groups).flat_map(
+            |(prefix, components)| {
+                components
+                    .iter()
+                    .enumerate()
+                    .map(move |(index, component)| (format!("{prefix}parts[{index}]"), component))
+            },
+        )
     }
 
     /// Returns the groups, preceded by an unnamed group for any ungrouped components. Older
@@ -106,7 +113,11 @@ impl StatusPage {
     pub fn with_sections(self, sections: Vec<ComponentGroup>) -> Self {
         let (unnamed, groups): (Vec<_>, _) =
             sections.into_iter().partition(|section| section.name.is_empty());
-        Self { ungrouped: unnamed.into_iter().flat_map(|section| section.components).collect(), groups, ..self }
+        Self {
+            ungrouped: unnamed.into_iter().flat_map(|section| section.components).collect(),
+            groups,
+            ..self
+        }
     }
 
     /// Returns the names of the monitors in all components.
@@ -152,8 +163,10 @@ impl StatusPage {
         }
         if self.components().count() > MAX_COMPONENTS {
             let field = if self.groups.is_empty() { "parts" } else { "groups" };
-            problems
-                .push(FieldProblem::new(field, format!("must have at most {MAX_COMPONENTS} components")));
+            problems.push(FieldProblem::new(
+                field,
+                format!("must have at most {MAX_COMPONENTS} components"),
+            ));
         }
 
         for (index, group) in self.groups.iter().enumerate() {
@@ -188,7 +201,10 @@ fn is_valid_custom_domain(host: &str) -> bool {
     };
     let has_letter = |label: &str| label.bytes().any(|b| b.is_ascii_alphabetic());
     let top_level = host.rsplit('.').next().unwrap_or_default();
-    host.len() <= 253 && host.contains('.') && host.split('.').all(is_label) && has_letter(top_level)
+    host.len() <= 253
+        && host.contains('.')
+        && host.split('.').all(is_label)
+        && has_letter(top_level)
 }
 
 #[cfg(test)]

@@ -26,7 +26,11 @@ pub enum PasswordChange {
 impl PasswordChange {
     /// Interprets a request's password fields. Removal must be explicit, so that an empty variable
     /// in a configuration file can't make a page public.
-    pub fn from_request(password: Option<&str>, remove: bool, is_protected: bool) -> Result<Self, FieldProblem> {
+    pub fn from_request(
+        password: Option<&str>,
+        remove: bool,
+        is_protected: bool,
+    ) -> Result<Self, FieldProblem> {
         match (password, remove) {
             (None | Some(MARKER), true) => Ok(Self::Remove),
             (Some(_), true) => {

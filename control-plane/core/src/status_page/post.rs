@@ -104,7 +104,8 @@ impl Post {
         let started_at = self.started_at();
         let is_maintenance = self.kind == PostKind::Maintenance;
         for update in &mut self.updates {
-            update.cancelled |= is_maintenance && update.state == PostState::Resolved && update.at < started_at;
+            update.cancelled |=
+                is_maintenance && update.state == PostState::Resolved && update.at < started_at;
         }
         self
     }
@@ -115,20 +116,23 @@ impl Post {
 
     /// Returns the actual start time, which for maintenance may be earlier than scheduled.
     pub fn started_at(&self) -> Timestamp {
-        let in_progress_updates = self.updates.iter().filter(|update| update.state == PostState::InProgress);
+        let in_progress_updates =
+            self.updates.iter().filter(|update| update.state == PostState::InProgress);
         in_progress_updates.map(|update| update.at).fold(self.starts_at, Timestamp::min)
     }
 
     /// Returns when the incident or maintenance ended, or `None` if it hasn't ended by `now`.
     pub fn ended_at(&self, now: Timestamp) -> Option<Timestamp> {
         let resolution = self.updates.iter().find(|update| update.state == PostState::Resolved);
-        let scheduled_end = self.ends_at.filter(|at| self.kind == PostKind::Maintenance && *at <= now);
+        let scheduled_end =
+            self.ends_at.filter(|at| self.kind == PostKind::Maintenance && *at <= now);
         resolution.map(|update| update.at).into_iter().chain(scheduled_end).min()
     }
 
     /// Returns `true` if the incident or maintenance is in progress at `now`.
     pub fn is_in_progress(&self, now: Timestamp) -> bool {
-        let started_manually = self.updates.iter().any(|update| update.state == PostState::InProgress);
+        let started_manually =
+            self.updates.iter().any(|update| update.state == PostState::InProgress);
         self.ended_at(now).is_none() && (self.starts_at <= now || started_manually)
     }
 
@@ -184,7 +188,10 @@ impl Update {
 
         let is_allowed_char = |c: char| !c.is_control() || matches!(c, '\n' | '\r' | '\t');
         let length = self.text.chars().count();
-        if self.text.trim().is_empty() || length > MAX_UPDATE_CHARS || !self.text.chars().all(is_allowed_char) {
+        if self.text.trim().is_empty()
+            || length > MAX_UPDATE_CHARS
+            || !self.text.chars().all(is_allowed_char)
+        {
             let rule = format!("must be 1 to {MAX_UPDATE_CHARS} characters of text");
             problems.push(FieldProblem::new(format!("{field_prefix}text"), rule));
         }

@@ -24,7 +24,9 @@ pub fn renamed_components<'a>(
 
     for is_match in matchers {
         removed.retain(|old| {
-            let Some(index) = added.iter().position(|new| is_match(*old, *new)) else { return true };
+            let Some(index) = added.iter().position(|new| is_match(*old, *new)) else {
+                return true;
+            };
             renamed.insert(old.1.name.as_str(), added.remove(index).1.name.as_str());
             false
         });
@@ -37,6 +39,8 @@ type IndexedComponent<'a> = (usize, &'a Component);
 fn components_unique_to<'a>(page: &'a StatusPage, other: &StatusPage) -> Vec<IndexedComponent<'a>> {
     page.components()
         .enumerate()
-        .filter(|(_, component)| other.components().all(|candidate| candidate.name != component.name))
+        .filter(|(_, component)| {
+            other.components().all(|candidate| candidate.name != component.name)
+        })
         .collect()
 }

@@ -49,7 +49,8 @@ impl RegionResponseTimes {
 
 pub(super) fn validate(regions: &[PublicRegion], problems: &mut Vec<FieldProblem>) {
     if regions.len() > MAX_REGIONS {
-        problems.push(FieldProblem::new("response_times", format!("must be at most {MAX_REGIONS}")));
+        problems
+            .push(FieldProblem::new("response_times", format!("must be at most {MAX_REGIONS}")));
     }
     let mut names = BTreeSet::new();
     let mut labels = BTreeSet::new();

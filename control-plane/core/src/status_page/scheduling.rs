@@ -62,7 +62,9 @@ mod tests {
     /// Returns the in-flight attempts when every subscriber of the given pages is unresponsive.
     fn stalled_attempts(organisations: u128, pages: u128) -> Vec<PageKey> {
         let mut in_flight = Vec::new();
-        for key in (0..organisations).flat_map(|organisation| (0..pages).map(move |page_id| page(organisation, page_id))) {
+        for key in (0..organisations)
+            .flat_map(|organisation| (0..pages).map(move |page_id| page(organisation, page_id)))
+        {
             let available = LIMITS.available_slots(key, in_flight.iter().copied());
             in_flight.extend(std::iter::repeat_n(key, available));
         }

@@ -1,7 +1,7 @@
 //! Computes the content of a status page at a point in time.
 
 use super::live_state::component_state;
-use super::{MonitorFacts, ComponentStateOverride, Post, PostKind, StatusPage};
+use super::{ComponentStateOverride, MonitorFacts, Post, PostKind, StatusPage};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{ManualCorrection, MonitorHistory, TimeSpent, Timeline};
 use crate::words::words;
@@ -94,10 +94,12 @@ impl PageSnapshot {
     ) -> impl Iterator<Item = (&'a Post, Range<i64>)> {
         let first_day_start = component.days.first().map_or(self.generated_at, |day| day.starts_at);
         let posts = self.active_posts.iter().chain(&self.past_posts);
-        let posts = posts.filter(|post| post.components.contains(&component.name) && !post.is_cancelled());
+        let posts =
+            posts.filter(|post| post.components.contains(&component.name) && !post.is_cancelled());
         posts.filter_map(move |post| {
             let start = post.started_at();
-            let end = Some(post.ended_at(self.generated_at).unwrap_or(self.generated_at)).filter(|end| *end >= start)?;
+            let end = Some(post.ended_at(self.generated_at).unwrap_or(self.generated_at))
+                .filter(|end| *end >= start)?;
             let day_index = |at: Timestamp| (at - first_day_start).div_euclid(DAY);
             Some((post, day_index(start)..day_index((end - TimeDelta::MILLISECOND).max(start)) + 1))
         })
@@ -114,15 +116,17 @@ pub fn build_snapshot(
 ) -> PageSnapshot {
     let (active_posts, inactive_posts): (Vec<_>, Vec<_>) =
         posts.into_iter().partition(|post| post.is_in_progress(now));
-    let (mut scheduled_posts, mut past_posts): (Vec<_>, Vec<_>) = inactive_posts.into_iter().partition(|post| {
-        post.ended_at(now).is_none() || (post.is_cancelled() && post.ends_at > Some(now))
-    });
+    let (mut scheduled_posts, mut past_posts): (Vec<_>, Vec<_>) =
+        inactive_posts.into_iter().partition(|post| {
+            post.ended_at(now).is_none() || (post.is_cancelled() && post.ends_at > Some(now))
+        });
     past_posts.sort_by_key(|post| std::cmp::Reverse(post.starts_at));
     scheduled_posts.sort_by_key(|post| post.starts_at);
     let component_status = |part: &super::Component| {
         let all_monitors: Vec<&MonitorFacts> =
             part.monitors.iter().filter_map(|name| monitors.get(name)).collect();
-        let live_monitors: Vec<&MonitorFacts> = all_monitors.iter().copied().filter(|monitor| !monitor.is_deleted).collect();
+        let live_monitors: Vec<&MonitorFacts> =
+            all_monitors.iter().copied().filter(|monitor| !monitor.is_deleted).collect();
         let has_missing_monitor = live_monitors.len() < part.monitors.len();
 
         // Ignore posts generated from maintenance windows. A window applies only to the monitors it
@@ -134,15 +138,25 @@ pub fn build_snapshot(
         let state = match part.state {
             ComponentStateOverride::Up => ComponentState::Up,
             ComponentStateOverride::Disrupted => ComponentState::Disrupted,
-            ComponentStateOverride::Automatic if has_active_post(PostKind::Incident) => ComponentState::Disrupted,
-            ComponentStateOverride::Automatic if has_active_post(PostKind::Maintenance) => ComponentState::Maintenance,
-            ComponentStateOverride::Automatic => component_state(&live_monitors, has_missing_monitor, now),
+            ComponentStateOverride::Automatic if has_active_post(PostKind::Incident) => {
+                ComponentState::Disrupted
+            }
+            ComponentStateOverride::Automatic if has_active_post(PostKind::Maintenance) => {
+                ComponentState::Maintenance
+            }
+            ComponentStateOverride::Automatic => {
+                component_state(&live_monitors, has_missing_monitor, now)
+            }
         };
 
         let [corrected, measured] =
-            [MonitorHistory::corrected_timeline, MonitorHistory::measured_timeline].map(|timeline| {
-                Timeline::merge_worst(&Vec::from_iter(all_monitors.iter().map(|monitor| timeline(&monitor.history))))
-            });
+            [MonitorHistory::corrected_timeline, MonitorHistory::measured_timeline].map(
+                |timeline| {
+                    Timeline::merge_worst(&Vec::from_iter(
+                        all_monitors.iter().map(|monitor| timeline(&monitor.history)),
+                    ))
+                },
+            );
         let time_spent = |range| corrected.time_spent(range);
         let first_day_start = now.floor(DAY) - (HISTORY_DAYS - 1) * DAY;
         let day_starts = (0..HISTORY_DAYS).map(|day| first_day_start + day * DAY);
@@ -153,10 +167,13 @@ pub fn build_snapshot(
             uptime: time_spent(first_day_start..now).uptime(),
             measured_uptime: measured.time_spent(first_day_start..now).uptime(),
             corrections: corrections_since(&all_monitors, first_day_start),
-            days: day_starts.map(|at| daily_uptime(at, time_spent(at..(at + DAY).min(now)))).collect(),
+            days: day_starts
+                .map(|at| daily_uptime(at, time_spent(at..(at + DAY).min(now))))
+                .collect(),
         }
     };
-    let group_statuses = |group: &super::ComponentGroup| group.components.iter().map(component_status).collect();
+    let group_statuses =
+        |group: &super::ComponentGroup| group.components.iter().map(component_status).collect();
     let groups: Vec<(String, Vec<ComponentStatus>)> =
         page.sections().iter().map(|group| (group.name.clone(), group_statuses(group))).collect();
 
@@ -201,27 +218,39 @@ fn daily_uptime(starts_at: Timestamp, time: TimeSpent) -> DailyUptime {
     }
 }
 
-fn overall_status(groups: &[(String, Vec<ComponentStatus>)], active_posts: &[Post]) -> (ComponentState, String) {
+fn overall_status(
+    groups: &[(String, Vec<ComponentStatus>)],
+    active_posts: &[Post],
+) -> (ComponentState, String) {
     let components = || groups.iter().flat_map(|(_, components)| components);
-    let names_in_state = |state| components().filter(move |component| component.state == state).map(|component| component.name.as_str());
-    let in_maintenance: Vec<&str> = names_in_state(ComponentState::Maintenance).collect();
-    let describe = |state: ComponentState| match names_in_state(state).collect::<Vec<_>>().as_slice() {
-        [] => None,
-        [name] => Some((state, format!("{name} is {state}"))),
-        [first, second] => Some((state, format!("{first} and {second} are {state}"))),
-        names => {
-            Some((state, format!("{} of {} components are {state}", names.len(), components().count())))
-        }
+    let names_in_state = |state| {
+        components()
+            .filter(move |component| component.state == state)
+            .map(|component| component.name.as_str())
     };
+    let in_maintenance: Vec<&str> = names_in_state(ComponentState::Maintenance).collect();
+    let describe =
+        |state: ComponentState| match names_in_state(state).collect::<Vec<_>>().as_slice() {
+            [] => None,
+            [name] => Some((state, format!("{name} is {state}"))),
+            [first, second] => Some((state, format!("{first} and {second} are {state}"))),
+            names => Some((
+                state,
+                format!("{} of {} components are {state}", names.len(), components().count()),
+            )),
+        };
 
     // An incident post counts even if it isn't linked to any component.
     let incident = active_posts.iter().find(|post| post.kind == PostKind::Incident);
     let incident = incident.map(|post| (ComponentState::Disrupted, post.title.clone()));
-    let disruption = describe(ComponentState::Disrupted).or(incident).or(describe(ComponentState::Degraded));
+    let disruption =
+        describe(ComponentState::Disrupted).or(incident).or(describe(ComponentState::Degraded));
     disruption.unwrap_or_else(|| match in_maintenance.as_slice() {
         [name] => (ComponentState::Maintenance, format!("{name}: planned work is under way")),
         [_, ..] => (ComponentState::Maintenance, "Planned work is under way".to_owned()),
-        _ if components().next().is_some() && components().all(|component| component.state == ComponentState::Unknown) => {
+        _ if components().next().is_some()
+            && components().all(|component| component.state == ComponentState::Unknown) =>
+        {
             (ComponentState::Unknown, "There is no data at the moment".to_owned())
         }
         _ => status_without_disruption(&components().collect::<Vec<_>>()),
@@ -231,18 +260,19 @@ fn overall_status(groups: &[(String, Vec<ComponentStatus>)], active_posts: &[Pos
 /// Returns the state and headline when nothing is disrupted or under maintenance.
 fn status_without_disruption(components: &[&ComponentStatus]) -> (ComponentState, String) {
     let unknown = components.iter().filter(|component| component.state == ComponentState::Unknown);
-    let names = match unknown.map(|component| component.name.as_str()).collect::<Vec<_>>().as_slice() {
-        [] => return (ComponentState::Up, "Everything is up".to_owned()),
-        [name] => (*name).to_owned(),
-        [first, second] => format!("{first} and {second}"),
-        many => format!("{} of {} components", many.len(), components.len()),
-    };
+    let names =
+        match unknown.map(|component| component.name.as_str()).collect::<Vec<_>>().as_slice() {
+            [] => return (ComponentState::Up, "Everything is up".to_owned()),
+            [name] => (*name).to_owned(),
+            [first, second] => format!("{first} and {second}"),
+            many => format!("{} of {} components", many.len(), components.len()),
+        };
     (ComponentState::Unknown, format!("There is no data for {names}"))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{ComponentGroup, Component, PostState, Update};
+    use super::super::{Component, ComponentGroup, PostState, Update};
     use super::*;
     use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict, evaluate};
     use crate::ids::StatusPostId;
@@ -260,7 +290,10 @@ mod tests {
             is_deleted: false,
             evaluation: None,
             open_incidents: Vec::new(),
-            history: MonitorHistory { verdicts: Timeline::from_verdicts(&changes), ..MonitorHistory::default() },
+            history: MonitorHistory {
+                verdicts: Timeline::from_verdicts(&changes),
+                ..MonitorHistory::default()
+            },
         }
     }
 
@@ -270,7 +303,10 @@ mod tests {
             monitors: monitors.iter().map(|name| (*name).to_owned()).collect(),
             state,
         };
-        let components = vec![component("Shop", &["a", "b"], state), component("Mail", &[], ComponentStateOverride::Automatic)];
+        let components = vec![
+            component("Shop", &["a", "b"], state),
+            component("Mail", &[], ComponentStateOverride::Automatic),
+        ];
         let groups = vec![ComponentGroup { name: "All".into(), components }];
         StatusPage { name: "acme".into(), title: "Acme".into(), groups, ..StatusPage::default() }
     }
@@ -298,7 +334,12 @@ mod tests {
 
     fn snapshot_with(page: &StatusPage, monitor: MonitorFacts, posts: Vec<Post>) -> PageSnapshot {
         let healthy = monitor_facts(Verdict::Up, NOW - 9 * DAY);
-        build_snapshot(page, &[("a".to_owned(), monitor), ("b".to_owned(), healthy)].into(), posts, NOW)
+        build_snapshot(
+            page,
+            &[("a".to_owned(), monitor), ("b".to_owned(), healthy)].into(),
+            posts,
+            NOW,
+        )
     }
 
     fn test_post(kind: PostKind, components: &[&str], state: PostState) -> Post {
@@ -325,7 +366,10 @@ mod tests {
         for (since, headline) in
             [(NOW - ms(119_999), "Everything is up"), (NOW - ms(120_000), "Shop is disrupted")]
         {
-            assert_eq!(snapshot_with(&page, monitor_facts(Verdict::Down, since), Vec::new()).headline, headline);
+            assert_eq!(
+                snapshot_with(&page, monitor_facts(Verdict::Down, since), Vec::new()).headline,
+                headline
+            );
         }
         assert_eq!(
             snapshot_with(&page, monitor_facts(Verdict::Unknown, ts(0)), Vec::new()).headline,
@@ -349,7 +393,12 @@ mod tests {
             (vec![paused(), paused()], "There is no data for Shop"),
         ] {
             let monitors = ["a", "b"].map(str::to_owned).into_iter().zip(monitors).collect();
-            let snapshot = build_snapshot(&test_page(ComponentStateOverride::Automatic), &monitors, Vec::new(), NOW);
+            let snapshot = build_snapshot(
+                &test_page(ComponentStateOverride::Automatic),
+                &monitors,
+                Vec::new(),
+                NOW,
+            );
             assert_eq!(snapshot.headline, headline, "{monitors:?}");
         }
     }
@@ -357,15 +406,22 @@ mod tests {
     #[test]
     fn manual_state_and_posts_override_monitors() {
         let down = || monitor_facts(Verdict::Down, NOW - DAY);
-        assert_eq!(snapshot_with(&test_page(ComponentStateOverride::Up), down(), Vec::new()).state, ComponentState::Up);
+        assert_eq!(
+            snapshot_with(&test_page(ComponentStateOverride::Up), down(), Vec::new()).state,
+            ComponentState::Up
+        );
 
         let up = || monitor_facts(Verdict::Up, NOW - DAY);
-        let overridden = snapshot_with(&test_page(ComponentStateOverride::Disrupted), up(), Vec::new());
+        let overridden =
+            snapshot_with(&test_page(ComponentStateOverride::Disrupted), up(), Vec::new());
         assert_eq!(overridden.headline, "Shop is disrupted");
 
         let page = test_page(ComponentStateOverride::Automatic);
         let incident = test_post(PostKind::Incident, &["Shop", "Mail"], PostState::Investigating);
-        assert_eq!(snapshot_with(&page, up(), vec![incident]).headline, "Shop and Mail are disrupted");
+        assert_eq!(
+            snapshot_with(&page, up(), vec![incident]).headline,
+            "Shop and Mail are disrupted"
+        );
 
         let resolved = test_post(PostKind::Incident, &["Shop"], PostState::Resolved);
         let snapshot = snapshot_with(&page, up(), vec![resolved]);
@@ -383,13 +439,18 @@ mod tests {
     fn maintenance_announcement_does_not_hide_other_outages() {
         let maintenance = test_post(PostKind::Maintenance, &["Shop"], PostState::Scheduled);
         let posts = vec![Post { from_window: true, ..maintenance }];
-        let snapshot = snapshot_with(&test_page(ComponentStateOverride::Automatic), monitor_facts(Verdict::Down, NOW - DAY), posts);
+        let snapshot = snapshot_with(
+            &test_page(ComponentStateOverride::Automatic),
+            monitor_facts(Verdict::Down, NOW - DAY),
+            posts,
+        );
         assert_eq!(snapshot.headline, "Shop is disrupted");
     }
 
     #[test]
     fn outage_continuing_after_maintenance_disrupts_immediately() {
-        for (end, state) in [(NOW - ms(1), ComponentState::Disrupted), (NOW - ms(40_000), ComponentState::Up)]
+        for (end, state) in
+            [(NOW - ms(1), ComponentState::Disrupted), (NOW - ms(40_000), ComponentState::Up)]
         {
             let mut down = monitor_facts(Verdict::Down, NOW - ms(35_000));
             down.history.maintenance.push(NOW - DAY..end);

@@ -37,7 +37,12 @@ pub fn find_update(post: &Post, posted_at: Timestamp) -> Option<&Update> {
 }
 
 /// Builds the email for a post, without the recipient-specific links.
-pub fn build_post_email(page: &StatusPage, post: &Post, posted_at: Timestamp, public_url: &str) -> Message {
+pub fn build_post_email(
+    page: &StatusPage,
+    post: &Post,
+    posted_at: Timestamp,
+    public_url: &str,
+) -> Message {
     let update = find_update(post, posted_at);
     let state = match (update, post.kind) {
         (Some(update), _) => update.label(),
@@ -53,8 +58,11 @@ pub fn build_post_email(page: &StatusPage, post: &Post, posted_at: Timestamp, pu
     let end = post.ends_at.map(format_utc);
     facts.push(match (post.kind, end) {
         (PostKind::Maintenance, Some(end)) => {
-            let label =
-                if update.is_some_and(|update| update.cancelled) { "Was planned for" } else { "When" };
+            let label = if update.is_some_and(|update| update.cancelled) {
+                "Was planned for"
+            } else {
+                "When"
+            };
             Fact { label, text: format!("{start} to {end}") }
         }
         _ => Fact { label: "Since", text: start },
@@ -78,8 +86,9 @@ mod tests {
 
     #[test]
     fn parses_email_addresses_and_webhook_urls() {
-        let parse =
-            |text| SubscriberKind::parse_address(text).map(|(kind, address)| (kind.as_str(), address));
+        let parse = |text| {
+            SubscriberKind::parse_address(text).map(|(kind, address)| (kind.as_str(), address))
+        };
         assert_eq!(parse(" Ann@Example.com "), Some(("email", "ann@example.com".to_owned())));
         let webhook_url = "https://example.com/Hook?a=1";
         assert_eq!(parse(webhook_url), Some(("webhook", webhook_url.to_owned())));

@@ -5,7 +5,9 @@
 
 mod plan;
 
-pub use plan::{CONNECT_FAILURES, ExistingTrace, uses_tcp, is_connect_failure, needs_trace, is_reusable};
+pub use plan::{
+    CONNECT_FAILURES, ExistingTrace, is_connect_failure, is_reusable, needs_trace, uses_tcp,
+};
 
 use hyperverge_protocol::limits::{MAX_MESSAGE_BYTES, MAX_TRACE_HOPS};
 use hyperverge_protocol::wire::{self, TraceAnswer, TraceEnd};
@@ -64,7 +66,9 @@ impl NetworkPath {
             TraceEnd::Unspecified => return Self::not_traced("the agent's answer cannot be read"),
             TraceEnd::NotTraced => {
                 let message = &response.message;
-                return Self::not_traced(&message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)]);
+                return Self::not_traced(
+                    &message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)],
+                );
             }
         };
 
@@ -101,7 +105,9 @@ impl NetworkPath {
         let routers = match self.outcome {
             TraceOutcome::NoAnswer | TraceOutcome::Unreachable => &self.hops[..],
             TraceOutcome::Refused => self.hops.split_last()?.1,
-            TraceOutcome::Pending | TraceOutcome::Connected | TraceOutcome::NotTraced => return None,
+            TraceOutcome::Pending | TraceOutcome::Connected | TraceOutcome::NotTraced => {
+                return None;
+            }
         };
         let index = routers.iter().rposition(|hop| hop.round_trip_us.is_some())?;
         Some((index + 1, routers[index]))

@@ -44,7 +44,11 @@ pub fn needs_trace(existing: &[ExistingTrace<'_>], address: &str, is_failing: bo
     if !is_failing {
         return existing.is_empty();
     }
-    let outcomes: Vec<_> = existing.iter().filter(|trace| trace.address == address).map(|trace| trace.outcome).collect();
+    let outcomes: Vec<_> = existing
+        .iter()
+        .filter(|trace| trace.address == address)
+        .map(|trace| trace.outcome)
+        .collect();
     existing.len() < MAX_TRACES_PER_REGION && matches!(outcomes[..], [] | [TraceOutcome::Connected])
 }
 

@@ -7,8 +7,10 @@ use hyperverge_protocol::outcome::Reason;
 /// Builds a path from space-separated hops, where `*` is a hop that didn't reply and `?` is a
 /// hidden address.
 fn parse_path(hops: &str, end: TraceEnd) -> NetworkPath {
-    let hop =
-        |token: &str| wire::Hop { address: token.into(), round_trip_us: (token != "*").then_some(9) };
+    let hop = |token: &str| wire::Hop {
+        address: token.into(),
+        round_trip_us: (token != "*").then_some(9),
+    };
     let hops = hops.split_whitespace().map(hop).collect();
     NetworkPath::from_wire(&TraceAnswer { hops, end: end.into(), ..TraceAnswer::default() })
 }
@@ -56,7 +58,9 @@ fn address_is_retraced_only_after_new_failure() {
     ] {
         assert_eq!(needs_trace(&traces, address, is_failing), needed, "{traces:?} {address}");
     }
-    assert!(is_reusable(TraceOutcome::NoAnswer, true) && !is_reusable(TraceOutcome::Connected, true));
+    assert!(
+        is_reusable(TraceOutcome::NoAnswer, true) && !is_reusable(TraceOutcome::Connected, true)
+    );
 }
 
 #[test]

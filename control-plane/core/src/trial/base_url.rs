@@ -32,7 +32,8 @@ pub fn retarget_monitor(spec: &mut MonitorSpec, base: &UrlPrefix) -> bool {
     // Restrict redirects and clear pinned addresses, because either could lead back to the old
     // deployment.
     if spec.kind != Kind::Websocket && spec.http.redirects > 0 {
-        let existing_limit = spec.http.redirects_within.as_deref().filter(|url| is_same_service(url));
+        let existing_limit =
+            spec.http.redirects_within.as_deref().filter(|url| is_same_service(url));
         spec.http.redirects_within = Some(existing_limit.map_or_else(|| base.to_string(), rebase));
     }
     spec.network.addresses.clear();
@@ -50,7 +51,9 @@ fn host_and_port(url: &str) -> Option<(String, Option<u16>)> {
 /// contain placeholders.
 fn split_origin(url: &str) -> (&str, &str) {
     let host_start = url.find("://").map_or(0, |offset| offset + 3);
-    url.split_at(url[host_start..].find(['/', '?', '#']).map_or(url.len(), |offset| host_start + offset))
+    url.split_at(
+        url[host_start..].find(['/', '?', '#']).map_or(url.len(), |offset| host_start + offset),
+    )
 }
 
 #[cfg(test)]
@@ -72,9 +75,13 @@ mod tests {
             spec.required_capabilities().contains("http:redirects-within")
         };
         let flow = json!({ "steps": [{ "name": "a", "path": "/a" }] });
-        assert!(needs_capability(json!({ "kind": "flow", "target": "https://a.test", "flow": flow })));
+        assert!(needs_capability(
+            json!({ "kind": "flow", "target": "https://a.test", "flow": flow })
+        ));
         assert!(needs_capability(json!({ "target": "https://a.test" })));
-        assert!(!needs_capability(json!({ "target": "https://a.test", "http": { "redirects": 0 } })));
+        assert!(!needs_capability(
+            json!({ "target": "https://a.test", "http": { "redirects": 0 } })
+        ));
     }
 
     #[test]
@@ -109,7 +116,9 @@ mod tests {
         assert_eq!(retarget(json!({ "kind": "tcp", "target": "a.test:1" })), None);
         let other_host_flow = json!({ "steps": [{ "name": "a", "url": "https://b.test/" }] });
         assert_eq!(
-            retarget(json!({ "kind": "flow", "target": "https://a.test", "flow": other_host_flow })),
+            retarget(
+                json!({ "kind": "flow", "target": "https://a.test", "flow": other_host_flow })
+            ),
             None
         );
     }

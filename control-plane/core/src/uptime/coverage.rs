@@ -23,8 +23,11 @@ impl HistoryCoverage {
     /// Builds a timeline from stored verdict changes, marking periods without fresh results as
     /// unknown.
     pub fn timeline(&self, changes: &[VerdictChange]) -> Timeline {
-        let gaps =
-            self.gateway_outages.iter().cloned().chain(self.reported_through.map(|at| at..Timestamp::MAX));
+        let gaps = self
+            .gateway_outages
+            .iter()
+            .cloned()
+            .chain(self.reported_through.map(|at| at..Timestamp::MAX));
         let stale = gaps.map(|gap| gap.start.saturating_add(self.stale_after)..gap.end);
         let unobserved = Vec::from_iter(stale.chain(self.overdue_at.map(|at| at..Timestamp::MAX)));
         Timeline::from_verdicts(changes).overlay(&unobserved, State::Unknown).with_unresolved()
@@ -50,6 +53,9 @@ mod tests {
         let timeline = coverage.timeline(&changes);
         let time = timeline.time_spent(ts(0)..ts(1_000));
         assert_eq!((time.up, time.down, time.unknown), (ms(310), ms(110), ms(580)));
-        assert_eq!([200, 700].map(|at| timeline.state_at(ts(at))), [State::Unknown, State::Unresolved]);
+        assert_eq!(
+            [200, 700].map(|at| timeline.state_at(ts(at))),
+            [State::Unknown, State::Unresolved]
+        );
     }
 }

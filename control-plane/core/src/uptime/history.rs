@@ -63,13 +63,20 @@ impl MonitorHistory {
     /// Returns the timeline with both maintenance and corrections applied. Manually added outages
     /// take precedence over all other states.
     pub fn corrected_timeline(&self) -> Timeline {
-        let manual_outages = Timeline::from_ranges(&self.correction_ranges(CorrectionKind::Outage), State::Down);
+        let manual_outages =
+            Timeline::from_ranges(&self.correction_ranges(CorrectionKind::Outage), State::Down);
         let excluded = self.correction_ranges(CorrectionKind::Exclude);
-        self.measured_timeline().overlay(&excluded, State::Excluded).zip_with(&manual_outages, Ord::max)
+        self.measured_timeline()
+            .overlay(&excluded, State::Excluded)
+            .zip_with(&manual_outages, Ord::max)
     }
 
     /// Returns the time ranges of the corrections of the given `kind`.
     pub fn correction_ranges(&self, kind: CorrectionKind) -> Vec<Range<Timestamp>> {
-        self.corrections.iter().filter(|correction| correction.kind == kind).map(|correction| correction.time.clone()).collect()
+        self.corrections
+            .iter()
+            .filter(|correction| correction.kind == kind)
+            .map(|correction| correction.time.clone())
+            .collect()
     }
 }

@@ -44,7 +44,8 @@ impl TimeSpent {
         let known = self.known_time();
         // Use integer division, so that the result is exactly 1 only if there was no downtime.
         (known > TimeDelta::ZERO).then(|| {
-            (i128::from(available.as_millis()) * 1_000_000 / i128::from(known.as_millis())) as f64 / 1e6
+            (i128::from(available.as_millis()) * 1_000_000 / i128::from(known.as_millis())) as f64
+                / 1e6
         })
     }
 }
@@ -91,7 +92,10 @@ pub struct LegacyIncident {
 ///
 /// `monitored` lists the periods with results, in chronological order. The monitor is assumed to
 /// have been up outside incidents.
-pub fn reconstruct_changes(monitored: &[Range<Timestamp>], incidents: &[LegacyIncident]) -> Vec<VerdictChange> {
+pub fn reconstruct_changes(
+    monitored: &[Range<Timestamp>],
+    incidents: &[LegacyIncident],
+) -> Vec<VerdictChange> {
     let mut verdicts: Vec<(Timestamp, Verdict)> = Vec::new();
     for incident in incidents {
         // Backdate the first event's verdict to the start of the incident.
@@ -104,7 +108,8 @@ pub fn reconstruct_changes(monitored: &[Range<Timestamp>], incidents: &[LegacyIn
     let mut changes: Vec<VerdictChange> = Vec::new();
     for period in monitored {
         let first_index = verdicts.partition_point(|(at, _)| *at <= period.start);
-        let initial_verdict = first_index.checked_sub(1).map_or(Verdict::Up, |last| verdicts[last].1);
+        let initial_verdict =
+            first_index.checked_sub(1).map_or(Verdict::Up, |last| verdicts[last].1);
         changes.push((period.start, Some(initial_verdict)));
         let in_period = verdicts[first_index..].iter().take_while(|(at, _)| *at < period.end);
         changes.extend(in_period.map(|(at, verdict)| (*at, Some(*verdict))));

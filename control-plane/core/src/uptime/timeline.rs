@@ -96,7 +96,8 @@ impl Timeline {
         let mut counts = StateCounts::default();
         for timeline in timelines {
             counts.0[State::Unchecked as usize] += 1;
-            let previous_states = [State::Unchecked].into_iter().chain(timeline.0.iter().map(|change| change.1));
+            let previous_states =
+                [State::Unchecked].into_iter().chain(timeline.0.iter().map(|change| change.1));
             changes.extend(timeline.0.iter().copied().zip(previous_states));
         }
         changes.sort_unstable();
@@ -111,9 +112,13 @@ impl Timeline {
 
     /// Merges two timelines by applying `combine` to their states at each point in time.
     pub fn zip_with(&self, other: &Self, combine: impl Fn(State, State) -> State) -> Self {
-        let mut change_times: Vec<Timestamp> = self.0.iter().chain(&other.0).map(|change| change.0).collect();
+        let mut change_times: Vec<Timestamp> =
+            self.0.iter().chain(&other.0).map(|change| change.0).collect();
         change_times.sort_unstable();
-        change_times.into_iter().map(|at| (at, combine(self.state_at(at), other.state_at(at)))).collect()
+        change_times
+            .into_iter()
+            .map(|at| (at, combine(self.state_at(at), other.state_at(at))))
+            .collect()
     }
 
     /// Creates a timeline that has `state` during `ranges`, which may overlap.

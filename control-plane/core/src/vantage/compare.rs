@@ -1,6 +1,9 @@
 //! Compares each agent's observations with the other agents' observations.
 
-use super::{CONFIRMATION_GRACE, MAX_SUDDEN_FAILURE_AGE, TrustInput, AgentObservation, RECENT_OBSERVATION_WINDOW, MIN_UNRELATED_TARGETS, ObservedTarget};
+use super::{
+    AgentObservation, CONFIRMATION_GRACE, MAX_SUDDEN_FAILURE_AGE, MIN_UNRELATED_TARGETS,
+    ObservedTarget, RECENT_OBSERVATION_WINDOW, TrustInput,
+};
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +25,12 @@ type PeerObservation<'a> = (&'a AgentObservation, bool);
 
 impl<'a> ComparedResult<'a> {
     /// Compares `observation` with the observations of `peers`.
-    fn new(target: &'a ObservedTarget, observation: &'a AgentObservation, peers: &[PeerObservation<'_>], now: Timestamp) -> Self {
+    fn new(
+        target: &'a ObservedTarget,
+        observation: &'a AgentObservation,
+        peers: &[PeerObservation<'_>],
+        now: Timestamp,
+    ) -> Self {
         let count = |expected: PeerResult| {
             let results = peers.iter().map(|peer| classify_peer(target, observation, *peer, now));
             results.filter(|result| *result == expected).count()
@@ -52,7 +60,8 @@ impl<'a> ComparedResult<'a> {
     /// older failure has another cause, such as a target that blocks this agent.
     fn indicates_fault(&self, distrusted_at: Timestamp) -> bool {
         let since = self.observation.failing_since;
-        (self.is_contradicted || !self.has_peer_evidence) && since.is_some_and(|at| at >= distrusted_at - MAX_SUDDEN_FAILURE_AGE)
+        (self.is_contradicted || !self.has_peer_evidence)
+            && since.is_some_and(|at| at >= distrusted_at - MAX_SUDDEN_FAILURE_AGE)
     }
 }
 
@@ -66,7 +75,12 @@ enum PeerResult {
     Inconclusive,
 }
 
-fn classify_peer(target: &ObservedTarget, observation: &AgentObservation, (peer, trusted): PeerObservation<'_>, now: Timestamp) -> PeerResult {
+fn classify_peer(
+    target: &ObservedTarget,
+    observation: &AgentObservation,
+    (peer, trusted): PeerObservation<'_>,
+    now: Timestamp,
+) -> PeerResult {
     let Some(failing_since) = observation.failing_since else {
         return if trusted { PeerResult::Healthy } else { PeerResult::Inconclusive };
     };
@@ -75,17 +89,26 @@ fn classify_peer(target: &ObservedTarget, observation: &AgentObservation, (peer,
         // Count a distrusted peer's failure if it started at about the same time, because the peer
         // may simply have seen the same outage first. An older failure is due to the peer's own
         // fault.
-        (Some(since), _) if (since - failing_since).abs() <= target.peer_wait => PeerResult::Failing,
+        (Some(since), _) if (since - failing_since).abs() <= target.peer_wait => {
+            PeerResult::Failing
+        }
         _ if !trusted => PeerResult::Inconclusive,
         // The peer's last check predates the failure, so wait for its next check. Don't wait with a
         // quorum of one, because a faulty agent would trigger notifications in the meantime.
-        _ if peer.observed_at < failing_since && target.quorum > 1 && now <= failing_since + target.peer_wait => {
+        _ if peer.observed_at < failing_since
+            && target.quorum > 1
+            && now <= failing_since + target.peer_wait =>
+        {
             PeerResult::Pending
         }
         _ if peer.observed_at < failing_since => PeerResult::Inconclusive,
         // The peer saw a recovery after this agent's latest check, so this agent's next check may
         // succeed too.
-        (_, Some(healthy_since)) if healthy_since > observation.observed_at + CONFIRMATION_GRACE => PeerResult::Pending,
+        (_, Some(healthy_since))
+            if healthy_since > observation.observed_at + CONFIRMATION_GRACE =>
+        {
+            PeerResult::Pending
+        }
         _ => PeerResult::Healthy,
     }
 }
@@ -104,10 +127,15 @@ impl<'a> AgentResults<'a> {
     fn has_sudden_fault(&self, now: Timestamp, criterion: DistinctBy) -> bool {
         let mut unrelated = UnrelatedTargetCounter::new(criterion);
         let mut contradicted = 0;
-        let recent = self.comparable().take_while(|result| now - result.observation.observed_at <= RECENT_OBSERVATION_WINDOW);
+        let recent = self
+            .comparable()
+            .take_while(|result| now - result.observation.observed_at <= RECENT_OBSERVATION_WINDOW);
         let recent = recent.filter(|result| result.has_peer_evidence);
         recent.enumerate().any(|(index, result)| {
-            let is_new_failure = result.observation.failing_since.is_some_and(|since| now - since <= MAX_SUDDEN_FAILURE_AGE);
+            let is_new_failure = result
+                .observation
+                .failing_since
+                .is_some_and(|since| now - since <= MAX_SUDDEN_FAILURE_AGE);
             if result.is_contradicted && is_new_failure {
                 contradicted += 1;
                 unrelated.add(result.target);
@@ -120,7 +148,8 @@ impl<'a> AgentResults<'a> {
     fn has_widespread_failures(&self, criterion: DistinctBy) -> bool {
         let contradicted = || self.comparable().filter(|result| result.is_contradicted);
         contradicted().count() * 2 >= self.comparable().count()
-            && count_unrelated(contradicted().map(|result| result.target), criterion) >= MIN_UNRELATED_TARGETS
+            && count_unrelated(contradicted().map(|result| result.target), criterion)
+                >= MIN_UNRELATED_TARGETS
     }
 }
 
@@ -138,16 +167,19 @@ impl<'a> FleetComparison<'a> {
     pub(super) fn new(input: &'a TrustInput, trusted: &BTreeSet<&'a str>, now: Timestamp) -> Self {
         let mut results_by_agent: BTreeMap<&str, AgentResults<'_>> = BTreeMap::new();
         let reference_agents = if trusted.is_empty() {
-input.agents.iter().map(|agent| agent.id.as_str()).collect()
-} else {
-trusted.clone()
-};
+            input.agents.iter().map(|agent| agent.id.as_str()).collect()
+        } else {
+            trusted.clone()
+        };
 
         for target in &input.targets {
             for observation in &target.observations {
-                let peers = target.observations.iter().filter(|peer| peer.agent != observation.agent);
-                let peers = peers.map(|peer| (peer, reference_agents.contains(peer.agent.as_str())));
-                let result = ComparedResult::new(target, observation, &peers.collect::<Vec<_>>(), now);
+                let peers =
+                    target.observations.iter().filter(|peer| peer.agent != observation.agent);
+                let peers =
+                    peers.map(|peer| (peer, reference_agents.contains(peer.agent.as_str())));
+                let result =
+                    ComparedResult::new(target, observation, &peers.collect::<Vec<_>>(), now);
                 results_by_agent.entry(&observation.agent).or_default().0.push(result);
             }
         }
@@ -160,16 +192,21 @@ trusted.clone()
 
     pub(super) fn is_faulty(&self, agent: &str) -> bool {
         let Some(results) = self.results_by_agent.get(agent) else { return false };
-        let looks_faulty = results.has_sudden_fault(self.now, self.criterion) || results.has_widespread_failures(self.criterion);
+        let looks_faulty = results.has_sudden_fault(self.now, self.criterion)
+            || results.has_widespread_failures(self.criterion);
         looks_faulty && self.are_peers_healthy(agent)
     }
 
     /// Returns `true` if most of the other agents' recent observations are healthy.
     fn are_peers_healthy(&self, agent: &str) -> bool {
-        let peers =
-            self.results_by_agent.iter().filter(|(id, _)| **id != agent && self.reference_agents.contains(*id));
-        let observations = peers.flat_map(|(_, results)| &results.0).map(|result| result.observation);
-        let recent = observations.filter(|observation| self.now - observation.observed_at <= RECENT_OBSERVATION_WINDOW);
+        let peers = self
+            .results_by_agent
+            .iter()
+            .filter(|(id, _)| **id != agent && self.reference_agents.contains(*id));
+        let observations =
+            peers.flat_map(|(_, results)| &results.0).map(|result| result.observation);
+        let recent = observations
+            .filter(|observation| self.now - observation.observed_at <= RECENT_OBSERVATION_WINDOW);
         let (total, failing) = recent.fold((0, 0), |(total, failing), observation| {
             (total + 1, failing + usize::from(observation.failing_since.is_some()))
         });
@@ -180,12 +217,14 @@ trusted.clone()
     /// again.
     pub(super) fn has_recovered(&self, agent: &str, distrusted_at: Timestamp) -> bool {
         let Some(results) = self.results_by_agent.get(agent) else { return false };
-        let is_newer = |result: &&ComparedResult<'_>| result.observation.observed_at > distrusted_at;
+        let is_newer =
+            |result: &&ComparedResult<'_>| result.observation.observed_at > distrusted_at;
         let (total, new_count, faulty_count) = match results.comparable().count() {
             // No other agent checks the same targets, so evaluate all of this agent's observations.
             0 => {
                 let newer = results.0.iter().filter(is_newer);
-                let faulty = newer.clone().filter(|result| result.observation.failing_since.is_some());
+                let faulty =
+                    newer.clone().filter(|result| result.observation.failing_since.is_some());
                 (results.0.len(), newer.count(), faulty.count())
             }
             comparable_count => {
@@ -195,8 +234,12 @@ trusted.clone()
             }
         };
 
-        let is_mostly_healthy = new_count >= MIN_UNRELATED_TARGETS.min(total) && new_count > 0 && faulty_count * 4 <= new_count;
-        is_mostly_healthy && !results.has_sudden_fault(self.now, self.criterion) && !results.has_widespread_failures(self.criterion)
+        let is_mostly_healthy = new_count >= MIN_UNRELATED_TARGETS.min(total)
+            && new_count > 0
+            && faulty_count * 4 <= new_count;
+        is_mostly_healthy
+            && !results.has_sudden_fault(self.now, self.criterion)
+            && !results.has_widespread_failures(self.criterion)
     }
 }
 
@@ -213,7 +256,8 @@ pub(super) enum DistinctBy {
 
 impl DistinctBy {
     fn for_input(input: &TrustInput) -> Self {
-        let domains: BTreeSet<&str> = input.targets.iter().map(|target| registered_domain(&target.host)).collect();
+        let domains: BTreeSet<&str> =
+            input.targets.iter().map(|target| registered_domain(&target.host)).collect();
         if domains.len() < MIN_UNRELATED_TARGETS { Self::HostName } else { Self::RegisteredDomain }
     }
 }
@@ -232,7 +276,9 @@ impl<'a> UnrelatedTargetCounter<'a> {
 
     fn add(&mut self, target: &'a ObservedTarget) {
         let (name, network) = match (self.criterion, target.network.as_deref()) {
-            (DistinctBy::RegisteredDomain, network) => (registered_domain(&target.host), network.unwrap_or(&target.host)),
+            (DistinctBy::RegisteredDomain, network) => {
+                (registered_domain(&target.host), network.unwrap_or(&target.host))
+            }
             (DistinctBy::HostName, Some(network)) => (target.host.as_str(), network),
             (DistinctBy::HostName, None) => return,
         };
@@ -246,7 +292,10 @@ impl<'a> UnrelatedTargetCounter<'a> {
 }
 
 /// Counts the `targets` that are unrelated to each other.
-pub(super) fn count_unrelated<'a>(targets: impl Iterator<Item = &'a ObservedTarget>, criterion: DistinctBy) -> usize {
+pub(super) fn count_unrelated<'a>(
+    targets: impl Iterator<Item = &'a ObservedTarget>,
+    criterion: DistinctBy,
+) -> usize {
     let mut counter = UnrelatedTargetCounter::new(criterion);
     targets.for_each(|target| counter.add(target));
     counter.count()

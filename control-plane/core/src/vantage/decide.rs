@@ -2,7 +2,10 @@
 //! open or resolve.
 
 use super::incidents::{distrusted_condition, trusted_condition};
-use super::{Agent, AgentFault, TrustInput, AgentObservation, TrustPlan, ObservedTarget, plan_trust, peer_wait};
+use super::{
+    Agent, AgentFault, AgentObservation, ObservedTarget, TrustInput, TrustPlan, peer_wait,
+    plan_trust,
+};
 use crate::assignment::voting_region_names;
 use crate::correlation::{
     DISTRUSTED, LastObservation, MonitorRegion, RegionAssignment, RegionState, StateRow,
@@ -41,16 +44,16 @@ pub struct AssignmentState {
 
 impl AssignmentState {
     /// Returns the agent's latest observation, taking confirmation checks into account.
-    fn agent_observation(&self, stale_after: TimeDelta, now: Timestamp) -> Option<AgentObservation> {
+    fn agent_observation(
+        &self,
+        stale_after: TimeDelta,
+        now: Timestamp,
+    ) -> Option<AgentObservation> {
         let observation = self.last_observation(stale_after, now)?;
         Some(AgentObservation::new(self.agent_id.clone(), observation, self.confirmed_healthy_at))
     }
 
-    fn last_observation(
-        &self,
-        stale_after: TimeDelta,
-        now: Timestamp,
-    ) -> Option<LastObservation> {
+    fn last_observation(&self, stale_after: TimeDelta, now: Timestamp) -> Option<LastObservation> {
         let monitor_region = MonitorRegion {
             region: String::new(),
             region_id: None,
@@ -100,7 +103,8 @@ pub struct FleetSnapshot {
 impl FleetSnapshot {
     /// Returns the IDs of the monitors that are failing for at least one agent.
     pub fn failing_monitors(&self) -> BTreeSet<MonitorId> {
-        let is_failing = |entry: &&AssignmentState| entry.row.as_ref().is_some_and(|row| row.failures > 0);
+        let is_failing =
+            |entry: &&AssignmentState| entry.row.as_ref().is_some_and(|row| row.failures > 0);
         self.assignments.iter().filter(is_failing).map(|entry| entry.monitor_id).collect()
     }
 
@@ -115,8 +119,11 @@ impl FleetSnapshot {
             if entry.assignment.revision != monitor.revision {
                 continue;
             }
-            let observation = entry.last_observation(Thresholds::from_spec(&monitor.spec).stale_after, now);
-            if let Some(observation) = observation.filter(|observation| observation.failing_since.is_none()) {
+            let observation =
+                entry.last_observation(Thresholds::from_spec(&monitor.spec).stale_after, now);
+            if let Some(observation) =
+                observation.filter(|observation| observation.failing_since.is_none())
+            {
                 let latest = last_healthy.entry(entry.monitor_id).or_insert(observation.at);
                 *latest = (*latest).max(observation.at);
             }
@@ -146,7 +153,10 @@ impl FleetSnapshot {
         let mut by_monitor: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
         for entry in &self.assignments {
             let region = self.regions.iter().find(|(id, _)| *id == entry.region_id);
-            by_monitor.entry(entry.monitor_id).or_default().extend(region.map(|(_, name)| name.clone()));
+            by_monitor
+                .entry(entry.monitor_id)
+                .or_default()
+                .extend(region.map(|(_, name)| name.clone()));
         }
         by_monitor
     }
@@ -162,17 +172,23 @@ impl FleetSnapshot {
                 network: self.networks.get(&monitor_id).cloned(),
                 quorum: self.quorum_size(spec),
                 peer_wait: peer_wait(spec),
-                observations: current.filter_map(|entry| entry.agent_observation(stale_after_ms, now)).collect(),
+                observations: current
+                    .filter_map(|entry| entry.agent_observation(stale_after_ms, now))
+                    .collect(),
             })
         };
-        self.assignments.chunk_by(|a, b| a.monitor_id == b.monitor_id).filter_map(to_target).collect()
+        self.assignments
+            .chunk_by(|a, b| a.monitor_id == b.monitor_id)
+            .filter_map(to_target)
+            .collect()
     }
 
     /// Returns the number of failing regions needed to mark the monitor as down.
     fn quorum_size(&self, spec: &MonitorSpec) -> u32 {
         let configured = spec.regions.iter().map(String::as_str);
         let public = self.regions.iter().filter(|(id, _)| !self.private_regions.contains(id));
-        let region_count = voting_region_names(configured, public.map(|(_, name)| name.as_str())).len();
+        let region_count =
+            voting_region_names(configured, public.map(|(_, name)| name.as_str())).len();
         spec.policy.quorum.votes(u32::try_from(region_count).unwrap_or(u32::MAX))
     }
 }
@@ -192,7 +208,8 @@ pub struct TrustChanges {
 
 /// Decides which of an organisation's agents are trusted at `now`.
 pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
-    let assigned_agents: BTreeSet<&str> = fleet.assignments.iter().map(|entry| entry.agent_id.as_str()).collect();
+    let assigned_agents: BTreeSet<&str> =
+        fleet.assignments.iter().map(|entry| entry.agent_id.as_str()).collect();
     let agents = fleet.agents.iter().map(|agent| Agent {
         has_assignments: assigned_agents.contains(agent.id.as_str()),
         id: agent.id.clone(),
@@ -204,7 +221,10 @@ pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
     let input = TrustInput {
         agents: agents.collect(),
         targets: fleet.observed_targets(now),
-        open_incidents: distrust_incidents.into_iter().map(|(kind, id, _)| (*kind, id.clone())).collect(),
+        open_incidents: distrust_incidents
+            .into_iter()
+            .map(|(kind, id, _)| (*kind, id.clone()))
+            .collect(),
     };
 
     let mut plan = plan_trust(&input, now);
@@ -218,11 +238,22 @@ pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
         assignments.map(|entry| (entry.monitor_id, entry.region_id)).collect()
     };
     let retrusted_assignments = assignment_keys(&plan.to_trust);
-    let affected_monitors = retrusted_assignments.iter().copied().chain(assignment_keys(&plan.to_distrust)).map(|(id, _)| id).collect();
+    let affected_monitors = retrusted_assignments
+        .iter()
+        .copied()
+        .chain(assignment_keys(&plan.to_distrust))
+        .map(|(id, _)| id)
+        .collect();
 
     let regions = fleet.regions.iter().map(|(id, name)| (id.to_string(), name.clone()));
     let agents = fleet.agents.iter().map(|agent| (agent.id.clone(), agent.host_name.clone()));
-    TrustChanges { names: agents.chain(regions).collect(), input, plan, affected_monitors, retrusted_assignments }
+    TrustChanges {
+        names: agents.chain(regions).collect(),
+        input,
+        plan,
+        affected_monitors,
+        retrusted_assignments,
+    }
 }
 
 impl TrustChanges {
@@ -241,14 +272,23 @@ impl TrustChanges {
     ///
     /// Results from the distrusted period are discarded, so that the next check determines the
     /// state.
-    pub fn reset_region_state(&self, key: (MonitorId, RegionId), row: &StateRow) -> Option<StateRow> {
+    pub fn reset_region_state(
+        &self,
+        key: (MonitorId, RegionId),
+        row: &StateRow,
+    ) -> Option<StateRow> {
         let is_steady = row.state == RegionState::Up && row.failures == 0;
         let needs_reset = self.retrusted_assignments.contains(&key) && !is_steady;
         needs_reset.then(|| row.clone().reset_after_distrust())
     }
 
     /// Returns the condition for an agent or region that has become distrusted.
-    pub fn opening_condition(&self, fault: &AgentFault, group_wait: TimeDelta, now: Timestamp) -> Condition {
+    pub fn opening_condition(
+        &self,
+        fault: &AgentFault,
+        group_wait: TimeDelta,
+        now: Timestamp,
+    ) -> Condition {
         distrusted_condition(&self.subject_name(&fault.id), fault, group_wait, now)
     }
 

@@ -5,7 +5,7 @@
 //! targets, with the most recent first in each category. The truncated input gives the same
 //! decision, with smaller counts.
 
-use super::{Agent, TrustInput, AgentObservation, ObservedTarget};
+use super::{Agent, AgentObservation, ObservedTarget, TrustInput};
 use crate::subject::SubjectKind;
 use crate::time::Timestamp;
 use std::cmp::Reverse;
@@ -36,7 +36,8 @@ impl TrustInput {
         targets.truncate(limit);
 
         let observations = targets.iter().flat_map(|target| &target.observations);
-        let observers: BTreeSet<&str> = observations.map(|observation| observation.agent.as_str()).collect();
+        let observers: BTreeSet<&str> =
+            observations.map(|observation| observation.agent.as_str()).collect();
         let is_relevant = |agent: &&Agent| {
             regions.contains(agent.region_id.as_str()) || observers.contains(agent.id.as_str())
         };
@@ -58,8 +59,15 @@ pub(super) fn belongs_to_subject(agent: &Agent, subject: SubjectKind, id: &str) 
 
 /// Returns a sort key that ranks the subject's failing targets first, then its healthy targets,
 /// then the rest. Recent observations come first within each rank.
-fn relevance_key(target: &ObservedTarget, subject_agents: &BTreeSet<&str>) -> (u8, Reverse<Option<Timestamp>>) {
-    let observations = || target.observations.iter().filter(|observation: &&AgentObservation| subject_agents.contains(observation.agent.as_str()));
+fn relevance_key(
+    target: &ObservedTarget,
+    subject_agents: &BTreeSet<&str>,
+) -> (u8, Reverse<Option<Timestamp>>) {
+    let observations = || {
+        target.observations.iter().filter(|observation: &&AgentObservation| {
+            subject_agents.contains(observation.agent.as_str())
+        })
+    };
     let rank = match observations().next() {
         Some(_) if observations().any(|observation| observation.failing_since.is_some()) => 0,
         Some(_) => 1,

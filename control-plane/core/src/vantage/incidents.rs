@@ -5,7 +5,7 @@
 use super::evidence::belongs_to_subject;
 use super::{AgentFault, TrustInput};
 use crate::correlation::{DISTRUSTED, Scope};
-use crate::incident::{Resolution, Condition, Failure, NotifyPolicy};
+use crate::incident::{Condition, Failure, NotifyPolicy, Resolution};
 use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
@@ -45,15 +45,28 @@ pub fn trusted_condition(
             .resolve_without_recovery(ClosureReason::Deleted);
     }
 
-    let is_subject_agent = |agent: &str| input.agents.iter().any(|enrolled| enrolled.id == agent && belongs_to_subject(enrolled, kind, id));
+    let is_subject_agent = |agent: &str| {
+        input
+            .agents
+            .iter()
+            .any(|enrolled| enrolled.id == agent && belongs_to_subject(enrolled, kind, id))
+    };
     let observations = input.targets.iter().flat_map(|target| &target.observations);
-    let last_observed_at = observations.filter(|observation| is_subject_agent(&observation.agent)).map(|observation| observation.observed_at).max();
+    let last_observed_at = observations
+        .filter(|observation| is_subject_agent(&observation.agent))
+        .map(|observation| observation.observed_at)
+        .max();
     let reason = "its results count again";
-    match Proof::from_observation(last_observed_at.map(Observation::ComparedCheck), distrusted_at, now) {
+    match Proof::from_observation(
+        last_observed_at.map(Observation::ComparedCheck),
+        distrusted_at,
+        now,
+    ) {
         None => {
             let summary =
                 format!("{name} was distrusted for {duration}, and has no checks to compare");
-            Resolution::for_warning(summary, reason).resolve_without_recovery(ClosureReason::Unobserved)
+            Resolution::for_warning(summary, reason)
+                .resolve_without_recovery(ClosureReason::Unobserved)
         }
         proof => {
             let summary = format!("{name} agrees with the other regions again after {duration}");

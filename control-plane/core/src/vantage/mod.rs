@@ -35,8 +35,8 @@
 //! that no other agent sees and that don't predate the fault.
 
 mod compare;
-mod evidence;
 mod decide;
+mod evidence;
 mod incidents;
 
 use crate::correlation::LastObservation;
@@ -48,7 +48,9 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use decide::{AssignmentState, AgentTrust, FleetMonitor, FleetSnapshot, TrustChanges, evaluate_trust};
+pub use decide::{
+    AgentTrust, AssignmentState, FleetMonitor, FleetSnapshot, TrustChanges, evaluate_trust,
+};
 pub use incidents::{distrusted_condition, trusted_condition};
 
 /// Maximum age of the observations used to detect a sudden fault.
@@ -71,10 +73,10 @@ pub const MIN_DISTRUST: TimeDelta = TimeDelta::from_mins(1);
 pub struct TrustInput {
     pub agents: Vec<Agent>,
     #[serde(rename = "watches")]
-pub targets: Vec<ObservedTarget>,
+    pub targets: Vec<ObservedTarget>,
     /// The kind and ID of each subject that has an open incident for being distrusted.
     #[serde(rename = "open")]
-pub open_incidents: BTreeSet<(SubjectKind, String)>,
+    pub open_incidents: BTreeSet<(SubjectKind, String)>,
 }
 
 /// An enrolled agent.
@@ -86,7 +88,7 @@ pub struct Agent {
     pub distrusted_at: Option<Timestamp>,
     /// Whether any monitors are assigned to the agent.
     #[serde(rename = "assigned")]
-pub has_assignments: bool,
+    pub has_assignments: bool,
 }
 
 /// A monitor's target and each agent's latest observation of it.
@@ -100,13 +102,13 @@ pub struct ObservedTarget {
     /// field.
     #[serde(default)]
     #[serde(rename = "needed")]
-pub quorum: u32,
+    pub quorum: u32,
     /// How long to wait for other agents to check the target. See [`peer_wait_ms`].
     #[serde(default)]
     #[serde(rename = "settles_ms")]
-pub peer_wait: TimeDelta,
+    pub peer_wait: TimeDelta,
     #[serde(rename = "seats")]
-pub observations: Vec<AgentObservation>,
+    pub observations: Vec<AgentObservation>,
 }
 
 /// Returns how long it takes, after a failure starts, for all other agents to check the target.
@@ -115,8 +117,12 @@ pub observations: Vec<AgentObservation>,
 /// capped at [`MAX_SUDDEN_FAILURE_AGE_MS`].
 pub fn peer_wait(spec: &MonitorSpec) -> TimeDelta {
     let to_millis = |span: Span| TimeDelta::from_std(span.0);
-    let start_delay = if spec.policy.confirm { to_millis(spec.timeout()) } else { to_millis(spec.interval) };
-    start_delay.saturating_add(to_millis(spec.timeout())).saturating_add(DELIVERY_OVERHEAD).min(MAX_SUDDEN_FAILURE_AGE)
+    let start_delay =
+        if spec.policy.confirm { to_millis(spec.timeout()) } else { to_millis(spec.interval) };
+    start_delay
+        .saturating_add(to_millis(spec.timeout()))
+        .saturating_add(DELIVERY_OVERHEAD)
+        .min(MAX_SUDDEN_FAILURE_AGE)
 }
 
 /// An agent's latest observation of a target.
@@ -128,9 +134,9 @@ pub struct AgentObservation {
     pub failing_since: Option<Timestamp>,
     /// When the target became healthy, or `None` if it is failing.
     #[serde(rename = "well_since")]
-pub healthy_since: Option<Timestamp>,
+    pub healthy_since: Option<Timestamp>,
     #[serde(rename = "at")]
-pub observed_at: Timestamp,
+    pub observed_at: Timestamp,
 }
 
 impl AgentObservation {
@@ -141,7 +147,12 @@ impl AgentObservation {
     pub fn new(agent: String, last: LastObservation, confirmed_at: Option<Timestamp>) -> Self {
         let LastObservation { failing_since, healthy_since, at } = last;
         let confirmed_at = confirmed_at.filter(|_| failing_since.is_none());
-        Self { agent, failing_since, healthy_since, observed_at: at.max(confirmed_at.unwrap_or(at)) }
+        Self {
+            agent,
+            failing_since,
+            healthy_since,
+            observed_at: at.max(confirmed_at.unwrap_or(at)),
+        }
     }
 }
 
@@ -150,16 +161,16 @@ impl AgentObservation {
 pub struct TrustPlan {
     /// IDs of the agents to distrust.
     #[serde(rename = "lose")]
-pub to_distrust: Vec<String>,
+    pub to_distrust: Vec<String>,
     /// IDs of the agents to trust again.
     #[serde(rename = "regain")]
-pub to_trust: Vec<String>,
+    pub to_trust: Vec<String>,
     /// Faults that need a new incident.
     #[serde(rename = "open")]
-pub incidents_to_open: Vec<AgentFault>,
+    pub incidents_to_open: Vec<AgentFault>,
     /// The kind and ID of each subject whose incident should be resolved.
     #[serde(rename = "close")]
-pub incidents_to_resolve: Vec<(SubjectKind, String)>,
+    pub incidents_to_resolve: Vec<(SubjectKind, String)>,
 }
 
 impl TrustPlan {
@@ -191,7 +202,9 @@ impl AgentFault {
             _ => "it sees",
         };
         let count = self.contradicted;
-        format!("is distrusted: {observer_phrase} {count} monitors fail that other regions see healthy")
+        format!(
+            "is distrusted: {observer_phrase} {count} monitors fail that other regions see healthy"
+        )
     }
 
     /// Describes the counts that justify distrusting the subject.
@@ -226,7 +239,9 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
     let updated = FleetComparison::new(input, &trusted, now);
     for agent in &input.agents {
         let Some(distrusted_at) = agent.distrusted_at else { continue };
-        if now - distrusted_at >= MIN_DISTRUST && (!agent.has_assignments || updated.has_recovered(&agent.id, distrusted_at)) {
+        if now - distrusted_at >= MIN_DISTRUST
+            && (!agent.has_assignments || updated.has_recovered(&agent.id, distrusted_at))
+        {
             plan.to_trust.push(agent.id.clone());
         }
     }
@@ -239,14 +254,18 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
         .map(|agent| agent.id.as_str());
     let desired = incident_subjects(input, &faulty.collect());
     let missing = desired.iter().filter(|subject| !input.open_incidents.contains(*subject));
-    plan.incidents_to_open = missing.map(|subject| summarise_fault(input, subject, &initial)).collect();
+    plan.incidents_to_open =
+        missing.map(|subject| summarise_fault(input, subject, &initial)).collect();
     plan.incidents_to_resolve = input.open_incidents.difference(&desired).cloned().collect();
     plan
 }
 
 /// Returns the subjects that should have an open incident: each distrusted agent, or its region if
 /// all of the region's agents failed together. An agent that already has an incident keeps it.
-fn incident_subjects(input: &TrustInput, faulty: &BTreeSet<&str>) -> BTreeSet<(SubjectKind, String)> {
+fn incident_subjects(
+    input: &TrustInput,
+    faulty: &BTreeSet<&str>,
+) -> BTreeSet<(SubjectKind, String)> {
     let mut agents_by_region: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for agent in &input.agents {
         agents_by_region.entry(&agent.region_id).or_default().push(&agent.id);
@@ -254,9 +273,11 @@ fn incident_subjects(input: &TrustInput, faulty: &BTreeSet<&str>) -> BTreeSet<(S
 
     let mut subjects = BTreeSet::new();
     for (region, agents) in agents_by_region {
-        let has_incident =
-            |agent: &&str| input.open_incidents.contains(&(SubjectKind::Agent, (*agent).to_owned()));
-        let failed_together = agents.iter().all(|agent| faulty.contains(agent) && !has_incident(agent));
+        let has_incident = |agent: &&str| {
+            input.open_incidents.contains(&(SubjectKind::Agent, (*agent).to_owned()))
+        };
+        let failed_together =
+            agents.iter().all(|agent| faulty.contains(agent) && !has_incident(agent));
         if agents.len() > 1 && failed_together {
             subjects.insert((SubjectKind::Region, region.to_owned()));
         } else {
@@ -267,9 +288,15 @@ fn incident_subjects(input: &TrustInput, faulty: &BTreeSet<&str>) -> BTreeSet<(S
     subjects
 }
 
-fn summarise_fault(input: &TrustInput, (subject, id): &(SubjectKind, String), comparison: &FleetComparison<'_>) -> AgentFault {
-    let members = input.agents.iter().filter(|agent| evidence::belongs_to_subject(agent, *subject, id));
-    let agent_results: Vec<_> = members.filter_map(|agent| comparison.results_by_agent.get(agent.id.as_str())).collect();
+fn summarise_fault(
+    input: &TrustInput,
+    (subject, id): &(SubjectKind, String),
+    comparison: &FleetComparison<'_>,
+) -> AgentFault {
+    let members =
+        input.agents.iter().filter(|agent| evidence::belongs_to_subject(agent, *subject, id));
+    let agent_results: Vec<_> =
+        members.filter_map(|agent| comparison.results_by_agent.get(agent.id.as_str())).collect();
     let contradicted: Vec<&ComparedResult<'_>> = agent_results
         .iter()
         .flat_map(|results| results.comparable())
@@ -282,7 +309,10 @@ fn summarise_fault(input: &TrustInput, (subject, id): &(SubjectKind, String), co
         id: id.clone(),
         contradicted: to_u32(contradicted.len()),
         compared: to_u32(agent_results.iter().map(|results| results.comparable().count()).sum()),
-        unrelated: to_u32(count_unrelated(contradicted.iter().map(|result| result.target), comparison.criterion)),
+        unrelated: to_u32(count_unrelated(
+            contradicted.iter().map(|result| result.target),
+            comparison.criterion,
+        )),
         since: contradicted.iter().filter_map(|result| result.observation.failing_since).min(),
     }
 }

@@ -2,8 +2,8 @@
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::{
-    Agent, NewAssignment, CurrentAssignment, EndedAssignment, Health, PlannerInput, Monitor, Plan, Reason, Region,
-    monitors_without_votes, plan,
+    Agent, CurrentAssignment, EndedAssignment, Health, Monitor, NewAssignment, Plan, PlannerInput,
+    Reason, Region, monitors_without_votes, plan,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::TimeDelta;
@@ -18,7 +18,8 @@ fn region(n: u128) -> Region {
 }
 
 fn agent(n: u128, region: u128, health: Health, is_capable: bool) -> Agent {
-    let capabilities = if is_capable { BTreeSet::from([CAPABILITY.to_owned()]) } else { BTreeSet::new() };
+    let capabilities =
+        if is_capable { BTreeSet::from([CAPABILITY.to_owned()]) } else { BTreeSet::new() };
     Agent {
         id: format!("agent-{n}"),
         region_id: RegionId::from_u128(100 + region),
@@ -107,14 +108,23 @@ fn new_monitor_staggers_regions_evenly_across_interval() {
 #[test]
 fn many_monitors_share_ticks_and_start_immediately() {
     let monitor = |n| Monitor { check_immediately: true, ..monitor(n, 1, 30_000, &["*"]) };
-    let unaligned = PlannerInput { monitors: (0..200).map(monitor).collect(), ..three_region_input() };
+    let unaligned =
+        PlannerInput { monitors: (0..200).map(monitor).collect(), ..three_region_input() };
     let aligned = PlannerInput { monitor_count: 200, ..unaligned.clone() };
-    let [unaligned, aligned] = [unaligned, aligned].map(|input| plan(&input, ts(1_000_000)).to_start);
+    let [unaligned, aligned] =
+        [unaligned, aligned].map(|input| plan(&input, ts(1_000_000)).to_start);
     assert_eq!(aligned.len(), 600);
-    let first_due = |assigns: &[NewAssignment]| assigns.iter().map(|a| a.slots.due_at(a.first_slot)).min();
+    let first_due =
+        |assigns: &[NewAssignment]| assigns.iter().map(|a| a.slots.due_at(a.first_slot)).min();
     for (unaligned, aligned) in unaligned.chunks(3).zip(aligned.chunks(3)) {
-        assert!(aligned.iter().all(|assign| assign.slots.anchor_ms % ms(50) == ms(0)), "{aligned:?}");
-        assert!(first_due(aligned).unwrap() < first_due(unaligned).unwrap() + ms(50), "{aligned:?}");
+        assert!(
+            aligned.iter().all(|assign| assign.slots.anchor_ms % ms(50) == ms(0)),
+            "{aligned:?}"
+        );
+        assert!(
+            first_due(aligned).unwrap() < first_due(unaligned).unwrap() + ms(50),
+            "{aligned:?}"
+        );
     }
 }
 
@@ -290,7 +300,12 @@ fn arb_fleet_change() -> impl Strategy<Value = FleetChange> {
         })
 }
 
-fn updated_fleet(change: &FleetChange, revisions: &[i64; 3], previous: PlannerInput, now: i64) -> PlannerInput {
+fn updated_fleet(
+    change: &FleetChange,
+    revisions: &[i64; 3],
+    previous: PlannerInput,
+    now: i64,
+) -> PlannerInput {
     let intervals = [1_000, 30_000, 3_600_000];
     let agents = (0..5)
         .map(|n| Agent {

@@ -5,11 +5,13 @@
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::backtest::{
-    OutageComparison, Difference, Outage, BacktestParams, InputStats, compare, count_differences, build_report, run,
+    BacktestParams, Difference, InputStats, Outage, OutageComparison, build_report, compare,
+    count_differences, run,
 };
 use hyperverge_control_core::correlation::{CheckReport, Scope, SlotReport, Verdict};
 use hyperverge_control_core::history::{
-    ReceivedReport, History, AgentWatermark, PastAssignment, RegionHistory, Replay, ReplayPolicy, Revision, BatchWatermark,
+    AgentWatermark, BatchWatermark, History, PastAssignment, ReceivedReport, RegionHistory, Replay,
+    ReplayPolicy, Revision,
 };
 use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_core::time::Timestamp;
@@ -118,7 +120,12 @@ fn parse_arrivals(patterns: [&str; 3]) -> Vec<ReceivedReport> {
 
 fn replay_outages(patterns: [&str; 3], policy: serde_json::Value) -> Vec<Outage> {
     let proposed = spec_with_policy(policy);
-    run(&history(parse_arrivals(patterns)), ReplayPolicy::Override(&proposed), ms(GROUP_WAIT_MS), Timestamp::MAX)
+    run(
+        &history(parse_arrivals(patterns)),
+        ReplayPolicy::Override(&proposed),
+        ms(GROUP_WAIT_MS),
+        Timestamp::MAX,
+    )
 }
 
 fn slot_due_at(slot: i64) -> i64 {
@@ -132,9 +139,17 @@ fn outage_notifies_after_group_wait_and_on_recovery() {
     assert_eq!((outage.verdict, outage.scope), (Verdict::Down, Scope::Global));
     assert_eq!(outage.first_failed_at, ts(slot_due_at(2) + 10));
     assert_eq!(outage.opened_at, ts(slot_due_at(3) + 100), "quietly, with the first region");
-    assert_eq!(outage.first_notified_at(), Some(ts(slot_due_at(3) + 101 + GROUP_WAIT_MS)), "the second region");
+    assert_eq!(
+        outage.first_notified_at(),
+        Some(ts(slot_due_at(3) + 101 + GROUP_WAIT_MS)),
+        "the second region"
+    );
     assert_eq!(outage.notifications.len(), 2);
-    assert_eq!(outage.notifications[1].at, ts(slot_due_at(7) + 102), "two successes of every region");
+    assert_eq!(
+        outage.notifications[1].at,
+        ts(slot_due_at(7) + 102),
+        "two successes of every region"
+    );
     assert_eq!(outage.resolved_at, Some(ts(slot_due_at(7) + 102)));
     assert_eq!(outage.regions, REGIONS);
 }
@@ -143,7 +158,10 @@ fn outage_notifies_after_group_wait_and_on_recovery() {
 fn policy_determines_whether_outage_notifies() {
     let brief_outage = ["..xx.....", "..xx.....", "........."];
     let notified = |policy| -> Vec<bool> {
-        replay_outages(brief_outage, policy).iter().map(|outage| outage.first_notified_at().is_some()).collect()
+        replay_outages(brief_outage, policy)
+            .iter()
+            .map(|outage| outage.first_notified_at().is_some())
+            .collect()
     };
     assert_eq!(notified(json!({})), [true]);
     assert_eq!(notified(json!({ "quorum": "all" })), [false]);
@@ -173,7 +191,10 @@ fn late_failures_do_not_open_outages() {
     }
     arrivals.sort_by_key(|arrival| arrival.received_at);
     let proposed = spec_with_policy(json!({ "fail_after": 1 }));
-    assert!(run(&history(arrivals), ReplayPolicy::Override(&proposed), ms(0), Timestamp::MAX).is_empty());
+    assert!(
+        run(&history(arrivals), ReplayPolicy::Override(&proposed), ms(0), Timestamp::MAX)
+            .is_empty()
+    );
 }
 
 #[test]
@@ -239,7 +260,12 @@ fn report_lists_its_limitations() {
         until: ts(slot_due_at(10)),
         group_wait: ms(GROUP_WAIT_MS),
     };
-    let read_stats = InputStats { results: 8, undated: 2, first_result_at: Some(ts(START)), ..InputStats::default() };
+    let read_stats = InputStats {
+        results: 8,
+        undated: 2,
+        first_result_at: Some(ts(START)),
+        ..InputStats::default()
+    };
 
     let result = build_report(&request, &stored, Vec::new(), read_stats);
     let caveats = result.caveats.join("\n");
@@ -330,9 +356,14 @@ fn flapping_target_stays_one_outage_until_stable() {
     let outages = replay_outages([&pattern, &pattern, &pattern], flap_policy);
     assert_eq!(outages.len(), 2, "the fourth turn is held: {outages:?}");
     let resolved_at = outages[1].resolved_at.unwrap();
-    assert_eq!(resolved_at, ts(slot_due_at(21) + 102 + 300_000), "well for five minutes without a break");
+    assert_eq!(
+        resolved_at,
+        ts(slot_due_at(21) + 102 + 300_000),
+        "well for five minutes without a break"
+    );
 
-    let without_flap_detection = replay_outages([&pattern, &pattern, &pattern], json!({ "flap": { "changes": 0 } }));
+    let without_flap_detection =
+        replay_outages([&pattern, &pattern, &pattern], json!({ "flap": { "changes": 0 } }));
     assert_eq!(without_flap_detection.len(), 5);
 }
 
@@ -342,5 +373,8 @@ fn delayed_resolution_keeps_waiting_without_data() {
     let flap_policy = json!({ "flap": { "changes": 2, "within": "30m", "settle": "1m" } });
     let outages = replay_outages([&pattern, &pattern, &pattern], flap_policy);
     assert_eq!(outages.len(), 1);
-    assert!(outages[0].resolved_at.is_some_and(|at| at <= ts(slot_due_at(9) + 102 + 60_000)), "{outages:?}");
+    assert!(
+        outages[0].resolved_at.is_some_and(|at| at <= ts(slot_due_at(9) + 102 + 60_000)),
+        "{outages:?}"
+    );
 }

@@ -40,11 +40,20 @@ struct GeneratedHistory {
 }
 
 fn any_history() -> impl Strategy<Value = GeneratedHistory> {
-    let span =
-        (0..HISTORY_SECS, 1..2 * DAY_SECS).prop_map(|(start, length)| start..HISTORY_SECS.min(start + length));
+    let span = (0..HISTORY_SECS, 1..2 * DAY_SECS)
+        .prop_map(|(start, length)| start..HISTORY_SECS.min(start + length));
     let spans = proptest::array::uniform3(vec(span, 0..4));
-    (btree_map(0..HISTORY_SECS, any_verdict(), 0..40), spans, 0..3 * DAY_SECS, HISTORY_SECS - 3 * DAY_SECS..HISTORY_SECS)
-        .prop_map(|(verdicts, spans, start, end)| GeneratedHistory { verdicts, spans, selected: start..end })
+    (
+        btree_map(0..HISTORY_SECS, any_verdict(), 0..40),
+        spans,
+        0..3 * DAY_SECS,
+        HISTORY_SECS - 3 * DAY_SECS..HISTORY_SECS,
+    )
+        .prop_map(|(verdicts, spans, start, end)| GeneratedHistory {
+            verdicts,
+            spans,
+            selected: start..end,
+        })
 }
 
 impl GeneratedHistory {
@@ -67,7 +76,10 @@ impl GeneratedHistory {
 
         let [maintenance, excluded, manual_outages] = &self.spans;
         for span in maintenance.iter().filter(|_| !counts_maintenance).chain(excluded) {
-            states[span.clone()].iter_mut().filter(|state| **state > 0).for_each(|state| *state = 2);
+            states[span.clone()]
+                .iter_mut()
+                .filter(|state| **state > 0)
+                .for_each(|state| *state = 2);
         }
         manual_outages.iter().for_each(|span| states[span.clone()].fill(6));
         states[..self.selected.start].fill(0);
@@ -78,7 +90,8 @@ impl GeneratedHistory {
     fn to_member_history(&self, origin: i64) -> MemberHistory {
         let to_millis = |second: usize| ts(origin + second as i64 * 1_000);
         let to_range = |span: &Range<usize>| to_millis(span.start)..to_millis(span.end);
-        let changes = Vec::from_iter(self.verdicts.iter().map(|(at, verdict)| (to_millis(*at), *verdict)));
+        let changes =
+            Vec::from_iter(self.verdicts.iter().map(|(at, verdict)| (to_millis(*at), *verdict)));
         let kinds =
             [CorrectionKind::Exclude, CorrectionKind::Outage].into_iter().zip(&self.spans[1..]);
         let corrections = kinds.flat_map(|(kind, spans)| {
@@ -95,7 +108,11 @@ impl GeneratedHistory {
             maintenance: self.spans[0].iter().map(to_range).collect(),
             corrections: corrections.collect(),
         };
-        MemberHistory { history, selected: vec![to_range(&self.selected)], ..MemberHistory::default() }
+        MemberHistory {
+            history,
+            selected: vec![to_range(&self.selected)],
+            ..MemberHistory::default()
+        }
     }
 }
 

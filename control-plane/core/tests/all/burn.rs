@@ -33,7 +33,9 @@ fn slow_minutes(regions: &[&str]) -> (i64, i64, i64) {
         rule.region_timeline(&Vec::from_iter(timings), NOW)
     };
 
-    let time = rule.monitor_timeline(regions.iter().map(region_timeline).collect(), &(ts(0)..NOW)).time_spent(ts(0)..NOW);
+    let time = rule
+        .monitor_timeline(regions.iter().map(region_timeline).collect(), &(ts(0)..NOW))
+        .time_spent(ts(0)..NOW);
     (time.down / MINUTE, time.degraded / MINUTE, time.up / MINUTE)
 }
 
@@ -73,7 +75,10 @@ fn isolated_slow_checks_consume_budget_without_alerting() {
 
         let history = ObjectiveHistory::from_member(&spec, member, NOW);
         assert_eq!(history.corrected.time_spent(ts(0)..NOW).down, slow_checks * MINUTE);
-        assert_eq!(history.recent.find_alert(spec.target, NOW).map(|burn| burn.rule.severity), expected);
+        assert_eq!(
+            history.recent.find_alert(spec.target, NOW).map(|burn| burn.rule.severity),
+            expected
+        );
     }
 }
 
@@ -82,11 +87,9 @@ fn isolated_slow_checks_consume_budget_without_alerting() {
 fn burn_severity(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -> Option<Severity> {
     let spec: ObjectiveSpec =
         serde_json::from_value(json!({ "name": "o", "target": 99.9 })).expect("an objective");
-    let ranges = Vec::from_iter(
-        outages
-            .iter()
-            .map(|&(minutes_ago, secs)| NOW - minutes_ago * MINUTE - TimeDelta::from_secs(secs)..NOW - minutes_ago * MINUTE),
-    );
+    let ranges = Vec::from_iter(outages.iter().map(|&(minutes_ago, secs)| {
+        NOW - minutes_ago * MINUTE - TimeDelta::from_secs(secs)..NOW - minutes_ago * MINUTE
+    }));
     let incident = |time: &Range<Timestamp>| OutageIncident {
         id: Default::default(),
         time: time.clone(),
@@ -97,10 +100,13 @@ fn burn_severity(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -
         is_unrecovered: false,
     };
 
-    let mut member =
-        MemberHistory { incidents: ranges.iter().map(incident).collect(), ..MemberHistory::default() };
+    let mut member = MemberHistory {
+        incidents: ranges.iter().map(incident).collect(),
+        ..MemberHistory::default()
+    };
     member.selected.push(ts(0)..NOW);
-    member.history.verdicts = Timeline::from_iter([(ts(0), State::Up)]).overlay(&ranges, State::Down);
+    member.history.verdicts =
+        Timeline::from_iter([(ts(0), State::Up)]).overlay(&ranges, State::Down);
     member.suppressed.extend(ranges.into_iter().filter(|_| is_silenced));
 
     ObjectiveHistory::from_member(&spec, member, NOW)

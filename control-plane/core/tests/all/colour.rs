@@ -12,7 +12,9 @@ fn adjusted_luminance(Colour(channels): Colour) -> f64 {
 #[test]
 fn readable_shade_meets_contrast_and_preserves_readable_colours() {
     for background in [Colour([246, 247, 249]), Colour([20, 23, 27])] {
-        let contrast = |foreground| (adjusted_luminance(foreground) / adjusted_luminance(background)).ln().abs().exp();
+        let contrast = |foreground| {
+            (adjusted_luminance(foreground) / adjusted_luminance(background)).ln().abs().exp()
+        };
         for rgb in 0..0x1000 {
             let colour = Colour::parse(&format!("{rgb:03x}")).expect("a colour");
             let shade = colour.readable_on(background);

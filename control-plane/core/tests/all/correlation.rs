@@ -3,9 +3,9 @@
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::{Slots, voting_region_names};
 use hyperverge_control_core::correlation::{
-    CheckReport, ConfirmationCheckId, MonitorRegion, LatestCheck, RegionAssignment, RegionState,
-    RegionView, Scope, SlotReport, StateRow, StreakCounter, ReportDisposition, Thresholds, Verdict, evaluate,
-    view,
+    CheckReport, ConfirmationCheckId, LatestCheck, MonitorRegion, RegionAssignment, RegionState,
+    RegionView, ReportDisposition, Scope, SlotReport, StateRow, StreakCounter, Thresholds, Verdict,
+    evaluate, view,
 };
 use hyperverge_control_core::ids::ConfirmationId;
 use hyperverge_control_core::time::TimeDelta;
@@ -44,7 +44,10 @@ fn states_after(outcomes: &[Outcome]) -> Vec<RegionState> {
     (100..)
         .zip(outcomes)
         .map(|(slot, outcome)| {
-            assert_eq!(counter.record(&check_report(slot, *outcome), ts(slot * INTERVAL_MS)), ReportDisposition::Counted);
+            assert_eq!(
+                counter.record(&check_report(slot, *outcome), ts(slot * INTERVAL_MS)),
+                ReportDisposition::Counted
+            );
             counter.clone().into_row().map_or(RegionState::Up, |row| row.state)
         })
         .collect()
@@ -91,11 +94,23 @@ fn new_monitor_needs_one_success_or_failure_streak() {
 fn late_and_out_of_order_reports_are_ignored() {
     let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
     let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
-    assert_eq!(counter.record(&check_report(10, Outcome::Fail), ts(100_000)), ReportDisposition::HistoryOnly);
-    assert_eq!(counter.record(&check_report(9, Outcome::Fail), ts(100_000)), ReportDisposition::HistoryOnly);
-    assert_eq!(counter.record(&check_report(11, Outcome::Fail), ts(710_001)), ReportDisposition::HistoryOnly);
+    assert_eq!(
+        counter.record(&check_report(10, Outcome::Fail), ts(100_000)),
+        ReportDisposition::HistoryOnly
+    );
+    assert_eq!(
+        counter.record(&check_report(9, Outcome::Fail), ts(100_000)),
+        ReportDisposition::HistoryOnly
+    );
+    assert_eq!(
+        counter.record(&check_report(11, Outcome::Fail), ts(710_001)),
+        ReportDisposition::HistoryOnly
+    );
     assert_eq!(counter.clone().into_row(), None);
-    assert_eq!(counter.record(&check_report(11, Outcome::Fail), ts(710_000)), ReportDisposition::Counted);
+    assert_eq!(
+        counter.record(&check_report(11, Outcome::Fail), ts(710_000)),
+        ReportDisposition::Counted
+    );
 }
 
 #[test]
@@ -115,26 +130,38 @@ fn confirmation_checks_count_once_without_advancing_slot() {
         ReportDisposition::HistoryOnly,
         "asked before it"
     );
-    assert_eq!(step(&mut counter, confirmation(1, 1, ts(102_000), fail)), ReportDisposition::Counted);
+    assert_eq!(
+        step(&mut counter, confirmation(1, 1, ts(102_000), fail)),
+        ReportDisposition::Counted
+    );
     assert_eq!(
         step(&mut counter, confirmation(1, 1, ts(103_000), fail)),
         ReportDisposition::HistoryOnly,
         "a second copy"
     );
     assert_eq!(counter.clone().into_row().unwrap().state, RegionState::Up);
-    assert_eq!(step(&mut counter, confirmation(1, 2, ts(103_000), fail)), ReportDisposition::Counted);
+    assert_eq!(
+        step(&mut counter, confirmation(1, 2, ts(103_000), fail)),
+        ReportDisposition::Counted
+    );
     let row = counter.clone().into_row().unwrap();
     assert_eq!((row.state, row.since), (RegionState::Down, Some(ts(102_000))));
     assert_eq!((row.latest_slot, row.latest_check_at), (10, Some(ts(103_000))));
 
-    assert_eq!(step(&mut counter, confirmation(2, 1, ts(104_000), Outcome::Ok)), ReportDisposition::Counted);
+    assert_eq!(
+        step(&mut counter, confirmation(2, 1, ts(104_000), Outcome::Ok)),
+        ReportDisposition::Counted
+    );
     // A slot's scheduled check still counts after confirmation checks that ran during the previous
     // slot.
     assert_eq!(step(&mut counter, check_report(11, Outcome::Ok)), ReportDisposition::Counted);
     assert_eq!(counter.into_row().unwrap().state, RegionState::Up);
 
     let mut steady = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
-    assert_eq!(step(&mut steady, confirmation(1, 1, ts(102_000), Outcome::Ok)), ReportDisposition::Counted);
+    assert_eq!(
+        step(&mut steady, confirmation(1, 1, ts(102_000), Outcome::Ok)),
+        ReportDisposition::Counted
+    );
     assert_eq!(steady.into_row(), None, "steady success writes no row");
 }
 
@@ -143,7 +170,8 @@ fn batched_reports_are_counted_in_start_order() {
     let SlotReport::Check(scheduled) = check_report(11, Outcome::Ok) else { unreachable!() };
     let scheduled = CheckReport { started_at: ts(110_400), ..scheduled };
     let confirmation = Some(ConfirmationCheckId { id: ConfirmationId::from_u128(1), index: 2 });
-    let confirmation_check = CheckReport { confirmation, started_at: ts(110_300), ..scheduled.clone() };
+    let confirmation_check =
+        CheckReport { confirmation, started_at: ts(110_300), ..scheduled.clone() };
     // Both checks belong to the same slot, and the scheduled check started after the confirmation
     // check.
     let mut reports = [SlotReport::Check(scheduled), SlotReport::Check(confirmation_check)];
@@ -151,7 +179,8 @@ fn batched_reports_are_counted_in_start_order() {
 
     let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
     let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
-    let results: Vec<_> = reports.iter().map(|report| counter.record(report, ts(111_000))).collect();
+    let results: Vec<_> =
+        reports.iter().map(|report| counter.record(report, ts(111_000))).collect();
     assert_eq!(results, [ReportDisposition::Counted; 2]);
 }
 
@@ -232,7 +261,10 @@ fn region_without_fresh_results_is_unknown() {
     assert_eq!(state_and_reason(&unassigned, 0), unknown("unassigned"));
     assert_eq!(state_and_reason(&assigned_region(None, None), 100_000), unknown("pending"));
     assert_eq!(state_and_reason(&assigned_region(Some(99_999), None), 100_000), unknown("pending"));
-    assert_eq!(state_and_reason(&assigned_region(Some(100_000), None), 190_000), (RegionState::Up, None));
+    assert_eq!(
+        state_and_reason(&assigned_region(Some(100_000), None), 190_000),
+        (RegionState::Up, None)
+    );
     assert_eq!(state_and_reason(&assigned_region(Some(100_000), None), 190_001), unknown("silent"));
 
     // After a handover, the previous agent's results count until the new agent's first slot is due.
@@ -253,8 +285,10 @@ fn future_results_are_ignored_after_clock_set_back() {
 fn missed_slots_make_region_unknown_once_stale() {
     let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
     let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
-    counter
-        .record(&SlotReport::Missed { last_slot: 25, reason: "missed_overload".into() }, ts(250_000));
+    counter.record(
+        &SlotReport::Missed { last_slot: 25, reason: "missed_overload".into() },
+        ts(250_000),
+    );
     let row = counter.clone().into_row();
     let state_at = |now| state_and_reason(&assigned_region(Some(now), row.clone()), now);
     assert_eq!(state_at(190_000), (RegionState::Up, None));
@@ -357,7 +391,11 @@ fn each_quorum_type_requires_expected_vote_count() {
                 (false, true) => Verdict::Unknown,
                 (false, false) => Verdict::Up,
             };
-            assert_eq!((evaluation.down, evaluation.verdict), (votes, verdict), "{quorum:?}, {down} down");
+            assert_eq!(
+                (evaluation.down, evaluation.verdict),
+                (votes, verdict),
+                "{quorum:?}, {down} down"
+            );
         }
     }
 }

@@ -7,12 +7,13 @@ use hyperverge_control_core::correlation::{
     Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
 };
 use hyperverge_control_core::explain::{
-    MonitorAtTime, HeadlineInput, NoticeStatus, NotificationState, ReplayOutcome, StoredDecision, replay_decision,
-    incident_headline, explain_votes, explain_notification_state,
+    HeadlineInput, MonitorAtTime, NoticeStatus, NotificationState, ReplayOutcome, StoredDecision,
+    explain_notification_state, explain_votes, incident_headline, replay_decision,
 };
 use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_core::incident::{
-    Change, ClosureReason, Input, OpenIncident, OutagePhase, close_unrecovered, flap, fleet::region_offline, reconcile, plan,
+    Change, ClosureReason, Input, OpenIncident, OutagePhase, close_unrecovered, flap,
+    fleet::region_offline, plan, reconcile,
 };
 use hyperverge_control_core::liveness::{self, OfflineRegion};
 use hyperverge_control_core::notification::DeliveryState;
@@ -42,7 +43,8 @@ fn region_view(index: usize, state: RegionState) -> RegionView {
 }
 
 fn evaluate_states(states: &[RegionState]) -> Evaluation {
-    let views = states.iter().enumerate().map(|(index, state)| region_view(index, *state)).collect();
+    let views =
+        states.iter().enumerate().map(|(index, state)| region_view(index, *state)).collect();
     evaluate(views, Quorum::Majority)
 }
 
@@ -146,9 +148,9 @@ proptest! {
 fn closure_and_offline_region_decisions_replay_identically() {
     let incident = open_incident(Verdict::Down, Scope::Global, true);
     let labels = BTreeMap::from([("severity".to_owned(), "info".to_owned())]);
-    let closure = close_unrecovered("shop", &labels, &incident, ClosureReason::Disabled, NOW).unwrap();
-    let input =
-        json!({ "name": "shop", "labels": labels, "ending": ClosureReason::Disabled, "open": incident });
+    let closure =
+        close_unrecovered("shop", &labels, &incident, ClosureReason::Disabled, NOW).unwrap();
+    let input = json!({ "name": "shop", "labels": labels, "ending": ClosureReason::Disabled, "open": incident });
     let evidence = evidence_json(input, &closure);
     assert_eq!(replay_decision(&stored_event(&closure, &evidence)).result, ReplayOutcome::Same);
 
@@ -179,11 +181,19 @@ fn closure_and_offline_region_decisions_replay_identically() {
         };
         let evidence = evidence_json(input_for(&region), &change);
         let replay = replay_decision(&stored_event(&change, &evidence));
-        assert_eq!((replay.result, omitted), (ReplayOutcome::Same, 2 - limit), "{:?}", replay.notes);
+        assert_eq!(
+            (replay.result, omitted),
+            (ReplayOutcome::Same, 2 - limit),
+            "{:?}",
+            replay.notes
+        );
         let other_region = OfflineRegion { region_id: RegionId::max(), ..region.clone() };
         let evidence = evidence_json(input_for(&other_region), &change);
         let result = replay_decision(&stored_event(&change, &evidence)).result;
-        assert_eq!(result, if limit == 1 { ReplayOutcome::Unknown } else { ReplayOutcome::Different });
+        assert_eq!(
+            result,
+            if limit == 1 { ReplayOutcome::Unknown } else { ReplayOutcome::Different }
+        );
     }
 }
 
@@ -193,7 +203,10 @@ fn unrecognised_evidence_replays_as_unknown() {
     let change = plan(&input, NOW).change.unwrap();
     for evidence in [json!({}), json!({ "input": { "version": 9 } }), json!(null), json!([1])] {
         let replay = replay_decision(&stored_event(&change, &evidence));
-        assert_eq!((replay.result, replay.notes[0].as_str()), (ReplayOutcome::Unknown, "unknown evidence"));
+        assert_eq!(
+            (replay.result, replay.notes[0].as_str()),
+            (ReplayOutcome::Unknown, "unknown evidence")
+        );
     }
 
     let evidence = evidence_json(&input, &change);
@@ -209,14 +222,16 @@ fn unrecognised_evidence_replays_as_unknown() {
     }
 
     let malformed = json!({ "input": { "candidates": "none" }, "plan": {} });
-    let replay = replay_decision(&StoredDecision { kind: "paged", ..stored_event(&change, &malformed) });
+    let replay =
+        replay_decision(&StoredDecision { kind: "paged", ..stored_event(&change, &malformed) });
     assert_eq!(replay.result, ReplayOutcome::Unknown);
 }
 
 #[test]
 fn each_abstention_reason_has_distinct_explanation() {
     let explanation_for = |reason: &str| {
-        let region = RegionView { reason: Some(reason.into()), ..region_view(0, RegionState::Unknown) };
+        let region =
+            RegionView { reason: Some(reason.into()), ..region_view(0, RegionState::Unknown) };
         let vote = explain_votes(&[region]).remove(0);
         assert!(!vote.has_data);
         vote.explanation
@@ -251,7 +266,13 @@ fn explain_states(states: &[RegionState], notification_state: NotificationState<
     let evaluation = evaluate_states(states);
     let spec = Some(&spec);
     let evaluation = Some(&evaluation);
-    explain_notification_state(&MonitorAtTime { name: "shop", spec, evaluation, regions: &[], notification_state })
+    explain_notification_state(&MonitorAtTime {
+        name: "shop",
+        spec,
+        evaluation,
+        regions: &[],
+        notification_state,
+    })
 }
 
 #[test]
@@ -262,15 +283,22 @@ fn explanation_covers_each_notification_state() {
     let unconfirmed = "No notification yet: shop was down in 1 of 3 regions, and its quorum is 2; \
                        region region-2 had no data (no agent online).";
     assert_eq!(explain_states(&[Down, Up, Unknown], NotificationState::NoIncident), unconfirmed);
-    let delayed = "No notification yet: shop was down in 3 of 3 regions; the notification waited: x.";
+    let delayed =
+        "No notification yet: shop was down in 3 of 3 regions; the notification waited: x.";
     assert_eq!(explain_states(&[Down; 3], NotificationState::Delayed { reason: "x" }), delayed);
     let no_recipients = "Nobody was notified: shop was down in 3 of 3 regions; x.";
-    assert_eq!(explain_states(&[Down; 3], NotificationState::NotNotified { reason: "x" }), no_recipients);
+    assert_eq!(
+        explain_states(&[Down; 3], NotificationState::NotNotified { reason: "x" }),
+        no_recipients
+    );
     let notified = "People had been notified at 12:00; shop was down in 3 of 3 regions.";
     assert_eq!(explain_states(&[Down; 3], NotificationState::Notified { at: "12:00" }), notified);
     let local = "Only a low-priority notification had been sent, at 12:00: shop was down in 1 of 3 \
                  regions, and its quorum is 2.";
-    assert_eq!(explain_states(&[Down, Up, Up], NotificationState::LowPriority { at: "12:00" }), local);
+    assert_eq!(
+        explain_states(&[Down, Up, Up], NotificationState::LowPriority { at: "12:00" }),
+        local
+    );
 
     let spec = shop_spec();
     let missing_monitor = MonitorAtTime {
@@ -280,13 +308,20 @@ fn explanation_covers_each_notification_state() {
         regions: &[],
         notification_state: NotificationState::NoIncident,
     };
-    assert_eq!(explain_notification_state(&missing_monitor), "No notification: shop was disabled or did not exist.");
+    assert_eq!(
+        explain_notification_state(&missing_monitor),
+        "No notification: shop was disabled or did not exist."
+    );
     for (notification_state, prefix) in [
         (NotificationState::NoIncident, "No notification: no incident of shop was open."),
         (NotificationState::Notified { at: "12:00" }, "People had been notified of shop at 12:00."),
         (NotificationState::NotNotified { reason: "x" }, "Nobody was notified of shop: x."),
     ] {
-        let explanation = explain_notification_state(&MonitorAtTime { spec: Some(&spec), notification_state, ..missing_monitor });
+        let explanation = explain_notification_state(&MonitorAtTime {
+            spec: Some(&spec),
+            notification_state,
+            ..missing_monitor
+        });
         assert_eq!(explanation, format!("{prefix} The results of that time are deleted."));
     }
 }
@@ -301,9 +336,18 @@ fn degraded_and_no_data_alerts_count_as_notified() {
         ([Unknown, Unknown, Up], "shop had no data in 2 of 3 regions"),
     ] {
         let explanation = explain_states(&states, NotificationState::LowPriority { at: "12:00" });
-        assert!(explanation.starts_with(&format!("People had been notified at 12:00; {status_text}")), "{explanation}");
-        let explanation = explain_states(&states, NotificationState::NotNotified { reason: "there is no channel to notify" });
-        assert!(explanation.starts_with(&format!("Nobody was notified: {status_text}")), "{explanation}");
+        assert!(
+            explanation.starts_with(&format!("People had been notified at 12:00; {status_text}")),
+            "{explanation}"
+        );
+        let explanation = explain_states(
+            &states,
+            NotificationState::NotNotified { reason: "there is no channel to notify" },
+        );
+        assert!(
+            explanation.starts_with(&format!("Nobody was notified: {status_text}")),
+            "{explanation}"
+        );
         assert!(explanation.ends_with("; there is no channel to notify."), "{explanation}");
     }
 }
@@ -344,15 +388,20 @@ fn headline_describes_incident_in_one_sentence() {
         assert!(headline.contains(expected), "{expected}: {headline}");
     }
 
-    let via_parent = |settled_at| NoticeStatus { group_lead: Some("gateway"), settled_at, ..notice };
+    let via_parent =
+        |settled_at| NoticeStatus { group_lead: Some("gateway"), settled_at, ..notice };
     let notices = [via_parent(Some(NOW + ms(6_000))), via_parent(Some(NOW - ms(90_000)))];
     input.notices = &notices;
     let headline = incident_headline(&input);
-    assert!(headline.contains("on-call was notified with gateway 26s after it began"), "{headline}");
+    assert!(
+        headline.contains("on-call was notified with gateway 26s after it began"),
+        "{headline}"
+    );
     assert!(headline.contains("on-call was notified of gateway before it began"), "{headline}");
 
     let low_priority = [NoticeStatus { is_low_priority: true, ..notice }];
-    (input.notices, input.not_notified_reason) = (&low_priority, Some("suppressed by the silence deploy"));
+    (input.notices, input.not_notified_reason) =
+        (&low_priority, Some("suppressed by the silence deploy"));
     let headline = incident_headline(&input);
     let expected = "on-call was notified 26s after it began; nobody was notified that it was down \
                  (suppressed by the silence deploy)";

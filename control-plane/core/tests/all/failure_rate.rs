@@ -34,7 +34,12 @@ impl Fleet {
         );
         let spec = MonitorSpec::from_json(spec.as_bytes()).unwrap();
         let rule = FailureRateRule::new(&spec, &[0, 1, 2].map(|id| Some(RegionId::from_u128(id))))?;
-        Some(Self { rule, recent: RecentChecks::default(), confirmed_at: 0, transitions: Vec::new() })
+        Some(Self {
+            rule,
+            recent: RecentChecks::default(),
+            confirmed_at: 0,
+            transitions: Vec::new(),
+        })
     }
 
     fn simulate(span: Range<i64>, should_fail: FailurePattern<'_>) -> Self {
@@ -58,7 +63,13 @@ impl Fleet {
         }
     }
 
-    fn run_check(&mut self, region: u128, started_at: i64, is_confirmation: bool, should_fail: FailurePattern<'_>) -> bool {
+    fn run_check(
+        &mut self,
+        region: u128,
+        started_at: i64,
+        is_confirmation: bool,
+        should_fail: FailurePattern<'_>,
+    ) -> bool {
         let has_failed = should_fail(region, started_at);
         let had_rate = self.recent.active_rate().is_some();
         let check = CheckReport {
@@ -72,7 +83,8 @@ impl Fleet {
             failure: None,
         };
         self.recent.record(RegionId::from_u128(region), &check, &self.rule);
-        self.transitions.extend((had_rate != self.recent.active_rate().is_some()).then_some(started_at));
+        self.transitions
+            .extend((had_rate != self.recent.active_rate().is_some()).then_some(started_at));
         has_failed
     }
 
@@ -127,10 +139,16 @@ fn outages_deployments_and_regional_faults_are_ignored() {
             ("flapping", &mut |_, at| at % (2 * MINUTE) > MINUTE),
             ("a rolling deployment", &mut |_, at| at < 2 * MINUTE && fails_half()),
             ("a region that fails", &mut |region, at| region == 1 && at < 30 * MINUTE),
-            ("a bad network", &mut |region, _| if region == 1 { fails_often() } else { fails_rarely() }),
+            ("a bad network", &mut |region, _| {
+                if region == 1 { fails_often() } else { fails_rarely() }
+            }),
         ];
         for (name, pattern) in patterns {
-            assert_eq!(Fleet::simulate(0..180 * MINUTE, pattern).transitions, [0; 0], "{name}, seed {seed}");
+            assert_eq!(
+                Fleet::simulate(0..180 * MINUTE, pattern).transitions,
+                [0; 0],
+                "{name}, seed {seed}"
+            );
         }
     }
 }
@@ -168,8 +186,13 @@ fn background_failure_rate_rarely_triggers_warning() {
 
 #[test]
 fn failures_rotating_across_regions_are_detected() {
-    let mut rotating_failures = |region, at: i64| region == u128::try_from(at / (5 * MINUTE) % 3).unwrap();
+    let mut rotating_failures =
+        |region, at: i64| region == u128::try_from(at / (5 * MINUTE) % 3).unwrap();
     let fleet = Fleet::simulate(0..180 * MINUTE, &mut rotating_failures);
     assert_eq!((fleet.state(), fleet.transitions.len()), (Some(RegionState::Degraded), 1));
-    assert_eq!(Fleet::simulate(0..15 * MINUTE, &mut rotating_failures).state(), None, "once is a deployment");
+    assert_eq!(
+        Fleet::simulate(0..15 * MINUTE, &mut rotating_failures).state(),
+        None,
+        "once is a deployment"
+    );
 }

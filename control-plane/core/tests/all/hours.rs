@@ -42,7 +42,10 @@ fn overnight_hours_belong_to_starting_day() {
 #[test]
 fn consecutive_full_days_merge_into_one_span() {
     let weekend = json!([{ "on": ["saturday", "sunday"], "time_zone": "UTC" }]);
-    assert_eq!(active_since(weekend, "2026-06-07T23:59:00Z").as_deref(), Some("2026-06-06T00:00:00Z"));
+    assert_eq!(
+        active_since(weekend, "2026-06-07T23:59:00Z").as_deref(),
+        Some("2026-06-06T00:00:00Z")
+    );
 }
 
 #[test]

@@ -7,7 +7,8 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::incident::flap::{FlapRule, Transition};
 use hyperverge_control_core::incident::{
-    Change, ClosureReason, EventKind, FailureRule, Finding, Input, Intent, OpenIncident, OutagePhase, close_unrecovered, plan,
+    Change, ClosureReason, EventKind, FailureRule, Finding, Input, Intent, OpenIncident,
+    OutagePhase, close_unrecovered, plan,
 };
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::AlertLevel;
@@ -67,8 +68,14 @@ fn apply_change(open: Option<&OpenIncident>, change: &Change, now: i64) -> Optio
 
     let widest = open.and_then(|open| open.max_down_scope);
     let down_scope = (change.verdict == Verdict::Down).then_some(change.scope);
-    let opens_outage = change.intent.is_some_and(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
-    let phase = if opens_outage { OutagePhase::Due } else { open.map(|incident| incident.phase).unwrap_or_default() };
+    let opens_outage = change
+        .intent
+        .is_some_and(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
+    let phase = if opens_outage {
+        OutagePhase::Due
+    } else {
+        open.map(|incident| incident.phase).unwrap_or_default()
+    };
     Some(OpenIncident {
         verdict: change.verdict,
         scope: change.scope,
@@ -132,7 +139,9 @@ impl IncidentFixture {
     fn observe_and_notify(&mut self, states: &[RegionState], now: i64) -> Option<NoticeKind> {
         let intent = self.observe(states, now)?.intent?;
         let level = self.open.as_ref().map(alert_level);
-        let already_notified = level.zip(self.notified_level).is_some_and(|(current, previous)| !current.exceeds(previous));
+        let already_notified = level
+            .zip(self.notified_level)
+            .is_some_and(|(current, previous)| !current.exceeds(previous));
         if intent.is_low_priority || (intent.kind == NoticeKind::Widened && already_notified) {
             return None;
         }
@@ -182,7 +191,11 @@ fn flap_detection_limits_repeated_outage_notifications() {
     }
     assert_eq!(notices, 3, "the fourth turn within half an hour is one too many");
     fixture.observe(&[D, O, O], 30 * MINUTE);
-    assert_eq!(fixture.observe_and_notify(&[D, D, D], DAY), Some(NoticeKind::Widened), "another day");
+    assert_eq!(
+        fixture.observe_and_notify(&[D, D, D], DAY),
+        Some(NoticeKind::Widened),
+        "another day"
+    );
 }
 
 #[test]
@@ -216,7 +229,8 @@ fn regional_failure_ends_at_first_successful_check() {
     fixture.observe(&[D, O, O], 2_000);
     let mut regions = evaluate_states(&[O, O, O]).regions;
     regions[0].since = Some(ts(41_000));
-    let ended = plan(&incident_input(fixture.open, evaluate(regions, Quorum::Majority)), ts(71_000));
+    let ended =
+        plan(&incident_input(fixture.open, evaluate(regions, Quorum::Majority)), ts(71_000));
     let summary = ended.change.unwrap().summary;
     assert!(summary.starts_with("shop is up again after 40s"), "{summary}");
 }
@@ -224,24 +238,38 @@ fn regional_failure_ends_at_first_successful_check() {
 #[test]
 fn outage_starts_when_quorum_is_reached() {
     let failing_since = |times: [Option<i64>; 3]| {
-        let mut regions = evaluate_states(&times.map(|time| if time.is_some() { D } else { O })).regions;
+        let mut regions =
+            evaluate_states(&times.map(|time| if time.is_some() { D } else { O })).regions;
         regions.iter_mut().zip(times).for_each(|(region, time)| region.since = time.map(ts));
         evaluate(regions, Quorum::Majority)
     };
 
-    let local = plan(&incident_input(None, failing_since([Some(1_000), None, None])), ts(2_000)).change.unwrap();
+    let local = plan(&incident_input(None, failing_since([Some(1_000), None, None])), ts(2_000))
+        .change
+        .unwrap();
     let open = apply_change(None, &local, 2_000);
     assert_eq!(local.started_at, ts(1_000));
 
     let later = DAY + 2_000;
     let all_failing = failing_since([Some(1_000), Some(DAY), Some(DAY + 1_000)]);
     let escalation = plan(&incident_input(open.clone(), all_failing), ts(later)).change.unwrap();
-    assert_eq!(escalation.started_at, ts(DAY), "when the second region of two that are needed failed");
-    assert!(escalation.reasons.iter().any(|reason| reason.contains("23h 59m")), "{:?}", escalation.reasons);
+    assert_eq!(
+        escalation.started_at,
+        ts(DAY),
+        "when the second region of two that are needed failed"
+    );
+    assert!(
+        escalation.reasons.iter().any(|reason| reason.contains("23h 59m")),
+        "{:?}",
+        escalation.reasons
+    );
 
     let mut open = apply_change(open.as_ref(), &escalation, later).unwrap();
     mark_announced(&mut open);
-    let narrowed = plan(&incident_input(Some(open.clone()), failing_since([Some(1_000), None, None])), ts(later + 1));
+    let narrowed = plan(
+        &incident_input(Some(open.clone()), failing_since([Some(1_000), None, None])),
+        ts(later + 1),
+    );
     let open = apply_change(Some(&open), &narrowed.change.unwrap(), later + 1).unwrap();
     let relapsed = failing_since([Some(1_000), None, Some(2 * DAY)]);
     let relapse = plan(&incident_input(Some(open), relapsed), ts(2 * DAY + 5)).change.unwrap();
@@ -268,7 +296,8 @@ fn cause_is_kept_when_regions_report_no_reason() {
     let mut without_reasons = evaluate_states(&[D, D, D]);
     without_reasons.regions.iter_mut().for_each(|region| region.reason = None);
     let without_reasons = evaluate(without_reasons.regions, Quorum::Majority);
-    let escalation = plan(&incident_input(Some(open), without_reasons), ts(5 * MINUTE)).change.unwrap();
+    let escalation =
+        plan(&incident_input(Some(open), without_reasons), ts(5 * MINUTE)).change.unwrap();
     assert_eq!(escalation.cause.as_deref(), Some("connect_refused"));
 }
 
@@ -276,7 +305,8 @@ fn cause_is_kept_when_regions_report_no_reason() {
 fn incident_opens_locally_escalates_and_resolves() {
     let local = plan_change(None, &[D, O, O], 10_000).unwrap();
     assert_eq!((local.kind(), local.scope), (EventKind::Opened, Scope::Local));
-    let expected_intent = Intent { kind: NoticeKind::Opened, due_at: ts(15_000), is_low_priority: true };
+    let expected_intent =
+        Intent { kind: NoticeKind::Opened, due_at: ts(15_000), is_low_priority: true };
     assert_eq!(local.intent, Some(expected_intent), "for routes that name local incidents");
     assert_eq!(local.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
     assert_eq!(local.started_at, ts(1_000));
@@ -294,7 +324,11 @@ fn incident_opens_locally_escalates_and_resolves() {
 
     let mut open = apply_change(open.as_ref(), &escalation, 20_000).unwrap();
     open.phase = OutagePhase::Announced;
-    assert_eq!(plan_change(Some(open.clone()), &[U, U, D], 21_000), None, "unknown resolves nothing");
+    assert_eq!(
+        plan_change(Some(open.clone()), &[U, U, D], 21_000),
+        None,
+        "unknown resolves nothing"
+    );
     let resolution = plan_change(Some(open), &[O, O, O], 61_001).unwrap();
     assert_eq!(
         (resolution.kind(), resolution.verdict, resolution.scope),
@@ -315,7 +349,8 @@ fn recovery_requires_success_from_failed_region() {
     let outage = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let mut region_offline = evaluate_states(&[U, O, O]);
     region_offline.regions[0].reason = Some("silent".into());
-    let resolution = plan(&incident_input(Some(outage), region_offline), ts(300_000)).change.unwrap();
+    let resolution =
+        plan(&incident_input(Some(outage), region_offline), ts(300_000)).change.unwrap();
     let expected = "shop is no longer seen failing after 4m 58s: region-0 has no data \
                 (no agent online); it was: connection refused";
     assert_eq!((resolution.kind(), &*resolution.summary), (EventKind::Resolved, expected));
@@ -324,8 +359,13 @@ fn recovery_requires_success_from_failed_region() {
 #[test]
 fn only_config_changes_close_outage_without_recovery() {
     let rule = |quorum| Some(FailureRule { quorum, rate_percent: None });
-    let opened =
-        plan(&Input { rule: rule(Quorum::Majority), ..incident_input(None, evaluate_states(&[D, D, O])) }, ts(0));
+    let opened = plan(
+        &Input {
+            rule: rule(Quorum::Majority),
+            ..incident_input(None, evaluate_states(&[D, D, O]))
+        },
+        ts(0),
+    );
     let mut open = apply_change(None, &opened.change.unwrap(), 0).unwrap();
     mark_announced(&mut open);
     for (states, removed, quorum, reason) in [
@@ -361,7 +401,10 @@ fn announced_incident_notifies_global_escalation_once() {
     let second_escalation = plan_change(Some(open.clone()), &[D, D, D], 3).unwrap();
     assert_eq!(second_escalation.kind(), EventKind::Widened);
     let notified_level = alert_level(&apply_change(Some(&open), &escalation, 1).unwrap());
-    assert!(!alert_level(&apply_change(Some(&open), &second_escalation, 3).unwrap()).exceeds(notified_level));
+    assert!(
+        !alert_level(&apply_change(Some(&open), &second_escalation, 3).unwrap())
+            .exceeds(notified_level)
+    );
 }
 
 #[test]
@@ -376,8 +419,12 @@ fn unknown_verdict_or_single_slow_region_opens_nothing() {
 #[test]
 fn closure_is_low_priority_unless_quorum_was_reached() {
     let local = apply_change(None, &plan_change(None, &[D, O, O], 0).unwrap(), 0).unwrap();
-    let close = |open: &OpenIncident, reason| close_unrecovered("shop", &BTreeMap::new(), open, reason, ts(9)).unwrap();
-    assert!(close(&local, ClosureReason::Disabled).intent.is_some_and(|intent| intent.is_low_priority));
+    let close = |open: &OpenIncident, reason| {
+        close_unrecovered("shop", &BTreeMap::new(), open, reason, ts(9)).unwrap()
+    };
+    assert!(
+        close(&local, ClosureReason::Disabled).intent.is_some_and(|intent| intent.is_low_priority)
+    );
     let pending_outage = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let closure = close(&pending_outage, ClosureReason::Deleted);
     assert_eq!(closure.intent.unwrap().kind, NoticeKind::Resolved);
@@ -427,7 +474,10 @@ fn continuous_flapping_sends_only_three_notifications() {
     let healthy_at = DAY + MINUTE;
     fixture.observe(&[O, O, O], healthy_at);
     fixture.observe(&[U, U, D], healthy_at + MINUTE);
-    assert_eq!(fixture.observe(&[O, O, O], healthy_at + 9 * MINUTE).unwrap().kind(), EventKind::Delayed);
+    assert_eq!(
+        fixture.observe(&[O, O, O], healthy_at + 9 * MINUTE).unwrap().kind(),
+        EventKind::Delayed
+    );
     assert_eq!(fixture.observe(&[O, O, O], healthy_at + 10 * MINUTE), None);
     let notice = fixture.observe_and_notify(&[O, O, O], healthy_at + 19 * MINUTE);
     assert_eq!(notice, Some(NoticeKind::Resolved));
@@ -477,8 +527,13 @@ fn distrusted_agent_failure_is_withdrawn_unless_announced() {
     evaluation.regions[0].reason = Some("discredited".into());
     let after_distrust = evaluate(evaluation.regions, Quorum::Any);
     assert_eq!(after_distrust.verdict, Verdict::Unknown);
-    let withdrawn = plan(&incident_input(Some(open.clone()), after_distrust.clone()), ts(1_000)).change.unwrap();
-    assert_eq!((withdrawn.kind(), withdrawn.intent.unwrap().is_low_priority), (EventKind::Resolved, true));
+    let withdrawn = plan(&incident_input(Some(open.clone()), after_distrust.clone()), ts(1_000))
+        .change
+        .unwrap();
+    assert_eq!(
+        (withdrawn.kind(), withdrawn.intent.unwrap().is_low_priority),
+        (EventKind::Resolved, true)
+    );
 
     let paged = OpenIncident { phase: OutagePhase::Announced, ..open };
     assert_eq!(plan(&incident_input(Some(paged), after_distrust), ts(1_000)).change, None);
@@ -540,7 +595,8 @@ fn warning_summary_lists_degraded_and_down_causes() {
     for (region, reason) in regions.iter_mut().zip(["connect_refused", "latency", "latency"]) {
         (region.reason, region.message) = (Some(reason.to_owned()), None);
     }
-    let expected_suffix = format!("too slow; it fails in {}: connection refused", regions[0].region);
+    let expected_suffix =
+        format!("too slow; it fails in {}: connection refused", regions[0].region);
     let evaluation = evaluate(regions, Quorum::Majority);
     let opened = plan(&incident_input(None, evaluation), ts(1_000)).change.expect("an incident");
     assert_eq!(opened.cause.as_deref(), Some("latency"));

@@ -1,7 +1,9 @@
 //! Tests for the latency anomaly detector.
 
 use crate::units::{ms, ts, us};
-use hyperverge_control_core::latency::{Detector, SlowdownEndReason, DetectorConfig, Sample, Slowdown};
+use hyperverge_control_core::latency::{
+    Detector, DetectorConfig, Sample, Slowdown, SlowdownEndReason,
+};
 use hyperverge_protocol::monitor::Kind;
 use proptest::prelude::*;
 use prost::Message;
@@ -24,9 +26,15 @@ fn detect_slowdowns(kind: Kind, runs: &[(usize, i64)]) -> Vec<Slowdown> {
     slowdowns
 }
 
-fn slowdown_minutes(kind: Kind, runs: &[(usize, i64)]) -> Vec<(i64, Option<(i64, SlowdownEndReason)>)> {
+fn slowdown_minutes(
+    kind: Kind,
+    runs: &[(usize, i64)],
+) -> Vec<(i64, Option<(i64, SlowdownEndReason)>)> {
     let to_minutes = |slowdown: Slowdown| {
-        (slowdown.started_at.as_millis() / MINUTE, slowdown.end.map(|(at, reason)| (at.as_millis() / MINUTE, reason)))
+        (
+            slowdown.started_at.as_millis() / MINUTE,
+            slowdown.end.map(|(at, reason)| (at.as_millis() / MINUTE, reason)),
+        )
     };
     detect_slowdowns(kind, runs).into_iter().map(to_minutes).collect()
 }
@@ -99,8 +107,10 @@ fn detector_in_slowdown() -> (DetectorConfig, Detector) {
 #[test]
 fn different_slow_phase_starts_new_slowdown() {
     let (rule, mut detector) = detector_in_slowdown();
-    let slow_processing = |minute| Sample { phases: vec![0, 0, 80_000, 840_000, 0], ..sample(minute, 900) };
-    let ended = (30..40).find_map(|minute| detector.observe(slow_processing(minute), &rule)).unwrap();
+    let slow_processing =
+        |minute| Sample { phases: vec![0, 0, 80_000, 840_000, 0], ..sample(minute, 900) };
+    let ended =
+        (30..40).find_map(|minute| detector.observe(slow_processing(minute), &rule)).unwrap();
     assert_eq!(ended.summary(), "TLS took 900 ms instead of 80 ms");
     assert_eq!(detector.slowdown(&rule).unwrap().started_at, ts(30 * MINUTE));
 }

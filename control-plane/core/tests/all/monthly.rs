@@ -21,7 +21,8 @@ fn monthly_schedule(day: &str, zone: &str) -> Recurrence {
 fn format_occurrences(day: &str, requested: &Range<Timestamp>) -> String {
     let schedule = monthly_schedule(day, "Europe/Berlin");
     let first = schedule.first_occurrence(requested, requested.start).expect("an occurrence");
-    let times = schedule.occurrences(&first, &(requested.start..requested.start + TimeDelta::from_days(200)));
+    let times = schedule
+        .occurrences(&first, &(requested.start..requested.start + TimeDelta::from_days(200)));
     let format_range = |time: &Range<Timestamp>| {
         let start = jiff::Timestamp::from_millisecond(time.start.as_millis()).expect("a time");
         format!(
@@ -70,7 +71,11 @@ fn monthly_schedule_occurs_twelve_times_per_year() {
         let years =
             parse_range(&format!("2027-01-01T00:00{offset}"), &format!("2037-01-01T00:00{offset}"));
         for day in ["1", "29", "31", "first sunday", "second sunday", "last sunday"] {
-            assert_eq!(monthly_schedule(day, zone).occurrences(&first, &years).len(), 120, "{day} in {zone}");
+            assert_eq!(
+                monthly_schedule(day, zone).occurrences(&first, &years).len(),
+                120,
+                "{day} in {zone}"
+            );
         }
     }
 }

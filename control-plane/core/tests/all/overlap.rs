@@ -2,8 +2,8 @@
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{
-    CheckReport, ConfirmationCheckId, LatestCheck, RegionState, SlotReport, StateRow, StreakCounter, ReportDisposition,
-    Thresholds,
+    CheckReport, ConfirmationCheckId, LatestCheck, RegionState, ReportDisposition, SlotReport,
+    StateRow, StreakCounter, Thresholds,
 };
 use hyperverge_control_core::ids::ConfirmationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -69,7 +69,11 @@ fn concurrent_failures_count_in_any_order() {
             assert_eq!(counter.record(report, NOW), ReportDisposition::Counted);
         }
         for report in reports {
-            assert_eq!(counter.record(report, NOW), ReportDisposition::HistoryOnly, "a second copy");
+            assert_eq!(
+                counter.record(report, NOW),
+                ReportDisposition::HistoryOnly,
+                "a second copy"
+            );
         }
     }
 }
@@ -85,15 +89,18 @@ fn failure_started_before_success_is_ignored() {
     assert_eq!(counter.into_row(), None);
 
     // The older failure is also ignored when the success is the first of two needed for recovery.
-    let failures = [check_report(None, ts(100_000), Fail), check_report(Some(1), ts(101_000), Fail)];
-    let recovery = [check_report(None, ts(110_000), Well), check_report(Some(2), ts(109_000), Fail)];
+    let failures =
+        [check_report(None, ts(100_000), Fail), check_report(Some(1), ts(101_000), Fail)];
+    let recovery =
+        [check_report(None, ts(110_000), Well), check_report(Some(2), ts(109_000), Fail)];
     let row = state_after(&[failures, recovery].concat()).unwrap();
     assert_eq!((row.state, row.failures, row.successes), (RegionState::Down, 0, 1));
 }
 
 #[test]
 fn late_success_does_not_cancel_newer_failures() {
-    let failures = [check_report(Some(1), ts(103_000), Fail), check_report(Some(2), ts(104_000), Fail)];
+    let failures =
+        [check_report(Some(1), ts(103_000), Fail), check_report(Some(2), ts(104_000), Fail)];
     let slow = check_report(None, ts(100_000), Well);
     let row = state_after(&[&failures[..], std::slice::from_ref(&slow)].concat()).unwrap();
     assert_eq!((row.failures, row.state), (2, RegionState::Down));
@@ -101,7 +108,11 @@ fn late_success_does_not_cancel_newer_failures() {
     // A late result does break the streak if it started between two failures.
     for outcome in [Well, Outcome::Policy] {
         let slow = check_report(None, ts(101_000), outcome);
-        let reports = [check_report(Some(1), ts(100_500), Fail), check_report(Some(2), ts(104_000), Fail), slow];
+        let reports = [
+            check_report(Some(1), ts(100_500), Fail),
+            check_report(Some(2), ts(104_000), Fail),
+            slow,
+        ];
         let row = state_after(&reports).unwrap();
         assert_eq!((row.failures, row.streak_started_at), (1, Some(ts(104_000))), "{outcome:?}");
         let older = check_report(Some(3), ts(100_800), Fail);
@@ -119,18 +130,34 @@ fn checks_still_count_after_clock_set_back() {
         None,
         Some(LatestCheck { slot: 9_000, started_at: NOW + ms(day) }),
     );
-    assert_eq!(counter.record(&check_report(None, ts(110_000), Fail), NOW), ReportDisposition::Counted);
-    assert_eq!(counter.record(&check_report(None, ts(120_000), Fail), NOW), ReportDisposition::Counted);
+    assert_eq!(
+        counter.record(&check_report(None, ts(110_000), Fail), NOW),
+        ReportDisposition::Counted
+    );
+    assert_eq!(
+        counter.record(&check_report(None, ts(120_000), Fail), NOW),
+        ReportDisposition::Counted
+    );
     assert_eq!(counter.into_row().unwrap().state, RegionState::Down);
 
     let future_row = state_after(&[check_report(None, ts(100_000), Fail)]).unwrap();
-    let future_row =
-        StateRow { latest_slot: 9_000, latest_check_at: Some(NOW + ms(day)), failures: 9, ..future_row };
+    let future_row = StateRow {
+        latest_slot: 9_000,
+        latest_check_at: Some(NOW + ms(day)),
+        failures: 9,
+        ..future_row
+    };
     let mut counter = StreakCounter::new(1, THRESHOLDS, Some(future_row), None);
-    assert_eq!(counter.record(&check_report(None, ts(110_000), Fail), NOW), ReportDisposition::Counted);
+    assert_eq!(
+        counter.record(&check_report(None, ts(110_000), Fail), NOW),
+        ReportDisposition::Counted
+    );
     let row = counter.clone().into_row().unwrap();
     assert_eq!((row.state, row.failures, row.latest_slot), (RegionState::Unknown, 1, 11));
-    assert_eq!(counter.record(&check_report(None, ts(120_000), Well), NOW), ReportDisposition::Counted);
+    assert_eq!(
+        counter.record(&check_report(None, ts(120_000), Well), NOW),
+        ReportDisposition::Counted
+    );
     assert_eq!(counter.into_row().unwrap().state, RegionState::Up);
 }
 

@@ -6,8 +6,8 @@ use hyperverge_control_core::ids::{GroupId, IncidentId, SuppressionId};
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
 use hyperverge_control_core::notification::suppression::{ActiveSuppression, SuppressionKind};
 use hyperverge_control_core::paging::{
-    Candidate, Cause, CauseKind, EvidenceSelector, Group, GroupRef, Input, Parent, ParentState,
-    Plan, EvidenceScope, GroupingAttributes, PendingIntent, plan, shared_causes,
+    Candidate, Cause, CauseKind, EvidenceScope, EvidenceSelector, Group, GroupRef,
+    GroupingAttributes, Input, Parent, ParentState, PendingIntent, Plan, plan, shared_causes,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -46,7 +46,10 @@ pub(crate) fn down_candidate(number: u128, host: &str) -> Candidate {
         was_fully_suppressed: false,
         group: None,
         pending: vec![pending_intent(1, Opened, NOW)],
-        attributes: GroupingAttributes { host: Some(host.to_owned()), ..GroupingAttributes::default() },
+        attributes: GroupingAttributes {
+            host: Some(host.to_owned()),
+            ..GroupingAttributes::default()
+        },
         parents: Vec::new(),
         interval: ms(60_000),
         recovery_window: ms(70_000),
@@ -68,9 +71,12 @@ fn child_candidate(number: u128, parent: u128, state: ParentState) -> Candidate 
 
 #[test]
 fn unrelated_incidents_notify_separately() {
-    let plan = plan_candidates(vec![down_candidate(1, "a.example"), down_candidate(2, "b.example")]);
+    let plan =
+        plan_candidates(vec![down_candidate(1, "a.example"), down_candidate(2, "b.example")]);
     assert_eq!(plan.announcements.len(), 2);
-    assert!(plan.new_groups.is_empty() && plan.announcements.iter().all(|send| send.group.is_none()));
+    assert!(
+        plan.new_groups.is_empty() && plan.announcements.iter().all(|send| send.group.is_none())
+    );
 }
 
 #[test]
@@ -80,7 +86,11 @@ fn shared_host_groups_due_and_pending_incidents() {
         started_at: NOW - ms(1_000),
         ..down_candidate(3, "edge.example")
     };
-    let plan = plan_candidates(vec![down_candidate(1, "edge.example"), down_candidate(2, "edge.example"), not_yet_due]);
+    let plan = plan_candidates(vec![
+        down_candidate(1, "edge.example"),
+        down_candidate(2, "edge.example"),
+        not_yet_due,
+    ]);
     assert_eq!(plan.announcements.len(), 1);
     assert_eq!(plan.announcements[0].group, Some(GroupRef::LedBy(id(1))));
     let group = &plan.new_groups[0];
@@ -93,7 +103,10 @@ fn shared_host_groups_due_and_pending_incidents() {
 #[test]
 fn incidents_starting_far_apart_are_not_grouped() {
     let old = Candidate { started_at: NOW - ms(900_000), ..down_candidate(1, "edge.example") };
-    assert_eq!(plan_candidates(vec![old, down_candidate(2, "edge.example")]).announcements.len(), 2);
+    assert_eq!(
+        plan_candidates(vec![old, down_candidate(2, "edge.example")]).announcements.len(),
+        2
+    );
 }
 
 #[test]
@@ -104,22 +117,30 @@ fn old_incident_does_not_prevent_grouping() {
         started_at: NOW - ms(90_000_000),
         ..down_candidate(1, "edge.example")
     };
-    let plan = plan_candidates(vec![old, down_candidate(2, "edge.example"), down_candidate(3, "edge.example")]);
+    let plan = plan_candidates(vec![
+        old,
+        down_candidate(2, "edge.example"),
+        down_candidate(3, "edge.example"),
+    ]);
     assert_eq!((plan.announcements.len(), plan.new_groups.len()), (1, 1));
     assert_eq!((plan.new_groups[0].lead, &plan.new_groups[0].members), (id(2), &vec![id(3)]));
 }
 
 #[test]
 fn individually_announced_incident_stays_out_of_group() {
-    let notified =
-        |number| Candidate { paged: true, pending: Vec::new(), ..down_candidate(number, "edge.example") };
+    let notified = |number| Candidate {
+        paged: true,
+        pending: Vec::new(),
+        ..down_candidate(number, "edge.example")
+    };
     let plan = plan_candidates(vec![notified(1), notified(2), down_candidate(3, "edge.example")]);
     assert_eq!((plan.new_groups[0].lead, &plan.new_groups[0].members), (id(1), &vec![id(3)]));
 }
 
 #[test]
 fn late_incident_joins_group_without_new_announcement() {
-    let notified = Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "edge.example") };
+    let notified =
+        Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "edge.example") };
     let first = plan_candidates(vec![notified, down_candidate(2, "edge.example")]);
     assert!(first.announcements.is_empty(), "the first was told already");
     assert_eq!((first.new_groups[0].lead, first.joins[0].incident_id), (id(1), id(2)));
@@ -177,24 +198,46 @@ fn second_failure_in_same_network_notifies_separately() {
     };
 
     let two_incidents = plan_candidates(vec![in_network(1, true), in_network(2, false)]);
-    assert_eq!((two_incidents.new_groups.len(), two_incidents.joins.len(), two_incidents.announcements[0].incident_id), (0, 0, id(2)));
-    let three_incidents = plan_candidates(vec![in_network(1, true), in_network(2, false), in_network(3, false)]);
-    assert_eq!((three_incidents.new_groups[0].members.len(), three_incidents.announcements.len()), (2, 0));
+    assert_eq!(
+        (
+            two_incidents.new_groups.len(),
+            two_incidents.joins.len(),
+            two_incidents.announcements[0].incident_id
+        ),
+        (0, 0, id(2))
+    );
+    let three_incidents =
+        plan_candidates(vec![in_network(1, true), in_network(2, false), in_network(3, false)]);
+    assert_eq!(
+        (three_incidents.new_groups[0].members.len(), three_incidents.announcements.len()),
+        (2, 0)
+    );
     let simultaneous = plan_candidates(vec![in_network(1, false), in_network(2, false)]);
-    assert_eq!((simultaneous.new_groups.len(), simultaneous.announcements.len()), (1, 1), "of one moment");
+    assert_eq!(
+        (simultaneous.new_groups.len(), simultaneous.announcements.len()),
+        (1, 1),
+        "of one moment"
+    );
 }
 
 #[test]
 fn mostly_healthy_region_is_not_common_cause() {
     let regional_failure = |number: u128| Candidate {
         scope: Scope::Regional,
-        attributes: GroupingAttributes { regions: BTreeSet::from(["eu".into(), "us".into()]), ..GroupingAttributes::default() },
+        attributes: GroupingAttributes {
+            regions: BTreeSet::from(["eu".into(), "us".into()]),
+            ..GroupingAttributes::default()
+        },
         ..down_candidate(number, "")
     };
     let candidates: Vec<_> = (1..4).map(regional_failure).collect();
     let grouped = plan_candidates(candidates.clone());
     assert_eq!(grouped.new_groups[0].summary, "3 monitors seen from eu, us are down");
-    assert_eq!(plan_candidates(candidates[..2].to_vec()).announcements.len(), 2, "two may be chance");
+    assert_eq!(
+        plan_candidates(candidates[..2].to_vec()).announcements.len(),
+        2,
+        "two may be chance"
+    );
 
     let region = grouped.new_groups[0].cause.clone();
     let input = Input { candidates, population: [(region, 7)].into(), ..Input::default() };
@@ -204,8 +247,12 @@ fn mostly_healthy_region_is_not_common_cause() {
 #[test]
 fn children_are_suppressed_and_listed_with_parent() {
     let parent = down_candidate(1, "gateway.example");
-    let suppressed = plan_candidates(vec![parent.clone(), child_candidate(2, 1, ParentState::Down)]);
-    assert_eq!((suppressed.announcements.len(), suppressed.announcements[0].incident_id), (1, id(1)));
+    let suppressed =
+        plan_candidates(vec![parent.clone(), child_candidate(2, 1, ParentState::Down)]);
+    assert_eq!(
+        (suppressed.announcements.len(), suppressed.announcements[0].incident_id),
+        (1, id(1))
+    );
     assert_eq!(suppressed.suppressions[0].explanation, "it depends on monitor-1, which is down");
     assert_eq!(suppressed.new_groups[0].suppressed, [id(2)]);
     assert_eq!(
@@ -213,36 +260,72 @@ fn children_are_suppressed_and_listed_with_parent() {
         "monitor-1 is down, and with it 1 monitor that depends on it"
     );
 
-    let confirming = plan_candidates(vec![child_candidate(2, 1, ParentState::Confirming { until: NOW + ms(9_000) })]);
-    assert!(confirming.announcements.is_empty() && confirming.suppressions[0].until <= NOW + ms(1_000));
+    let confirming = plan_candidates(vec![child_candidate(
+        2,
+        1,
+        ParentState::Confirming { until: NOW + ms(9_000) },
+    )]);
+    assert!(
+        confirming.announcements.is_empty() && confirming.suppressions[0].until <= NOW + ms(1_000)
+    );
 
-    let parent_just_recovered = child_candidate(2, 1, ParentState::Healthy { since: NOW - ms(1_000), last_healthy_at: None });
-    assert!(plan_candidates(vec![parent_just_recovered]).announcements.is_empty(), "it has not looked again yet");
-    let still_failing = child_candidate(2, 1, ParentState::Healthy { since: NOW - ms(70_000), last_healthy_at: None });
+    let parent_just_recovered = child_candidate(
+        2,
+        1,
+        ParentState::Healthy { since: NOW - ms(1_000), last_healthy_at: None },
+    );
+    assert!(
+        plan_candidates(vec![parent_just_recovered]).announcements.is_empty(),
+        "it has not looked again yet"
+    );
+    let still_failing = child_candidate(
+        2,
+        1,
+        ParentState::Healthy { since: NOW - ms(70_000), last_healthy_at: None },
+    );
     let still_failing = Candidate { started_at: NOW - ms(100_000), group: None, ..still_failing };
     assert_eq!(plan_candidates(vec![still_failing]).announcements.len(), 1, "released");
 
     let parent_flapping = Candidate {
         started_at: NOW - ms(211_000),
-        ..child_candidate(2, 1, ParentState::Healthy { since: NOW - ms(1_000), last_healthy_at: None })
+        ..child_candidate(
+            2,
+            1,
+            ParentState::Healthy { since: NOW - ms(1_000), last_healthy_at: None },
+        )
     };
-    assert_eq!(plan_candidates(vec![parent_flapping]).announcements.len(), 1, "the parent comes and goes");
+    assert_eq!(
+        plan_candidates(vec![parent_flapping]).announcements.len(),
+        1,
+        "the parent comes and goes"
+    );
 
     assert_eq!(
-        plan_candidates(vec![child_candidate(2, 1, ParentState::Healthy { since: ts(0), last_healthy_at: None })]).announcements.len(),
+        plan_candidates(vec![child_candidate(
+            2,
+            1,
+            ParentState::Healthy { since: ts(0), last_healthy_at: None }
+        )])
+        .announcements
+        .len(),
         1
     );
-    assert_eq!(plan_candidates(vec![child_candidate(2, 1, ParentState::Unknown)]).announcements.len(), 1);
+    assert_eq!(
+        plan_candidates(vec![child_candidate(2, 1, ParentState::Unknown)]).announcements.len(),
+        1
+    );
 }
 
 #[test]
 fn unreported_parent_outage_does_not_suppress_child() {
     let child_is_sent = |parent: Candidate| {
-        let sends = plan_candidates(vec![parent, child_candidate(2, 1, ParentState::Down)]).announcements;
+        let sends =
+            plan_candidates(vec![parent, child_candidate(2, 1, ParentState::Down)]).announcements;
         sends.iter().any(|send| send.incident_id == id(2))
     };
 
-    let announced = Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "db.example") };
+    let announced =
+        Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "db.example") };
     assert!(!child_is_sent(announced.clone()));
     let undelivered = Candidate { is_undelivered: true, ..announced };
     assert!(child_is_sent(undelivered.clone()));
@@ -253,7 +336,8 @@ fn unreported_parent_outage_does_not_suppress_child() {
         Some(ActiveSuppression { until: NOW + ms(1), kind, id: SuppressionId::from_u128(9), name });
     assert!(!child_is_sent(Candidate { suppression, ..undelivered }));
 
-    let delayed_by = |ms| Candidate { notify_at: Some(NOW + ms), ..down_candidate(1, "db.example") };
+    let delayed_by =
+        |ms| Candidate { notify_at: Some(NOW + ms), ..down_candidate(1, "db.example") };
     assert_eq!(
         [30_000, 3_600_000].map(|ms| child_is_sent(delayed_by(TimeDelta::from_millis(ms)))),
         [false, true]
@@ -263,15 +347,26 @@ fn unreported_parent_outage_does_not_suppress_child() {
 #[test]
 fn child_notifies_only_if_failing_after_parent_recovers() {
     let send_count = |quorum_failed_at| {
-        let child = child_candidate(2, 1, ParentState::Healthy { since: NOW - ms(5_000), last_healthy_at: None });
-        plan_candidates(vec![Candidate { started_at: NOW - ms(600_000), quorum_failed_at, ..child }]).announcements.len()
+        let child = child_candidate(
+            2,
+            1,
+            ParentState::Healthy { since: NOW - ms(5_000), last_healthy_at: None },
+        );
+        plan_candidates(vec![Candidate {
+            started_at: NOW - ms(600_000),
+            quorum_failed_at,
+            ..child
+        }])
+        .announcements
+        .len()
     };
     assert_eq!([Some(NOW - ms(6_000)), Some(NOW - ms(4_000))].map(send_count), [0, 1]);
 }
 
 #[test]
 fn stale_parent_temporarily_suppresses_earlier_failures() {
-    let plan_recent_failure = |since| plan_candidates(vec![child_candidate(2, 1, ParentState::StaleWhileDown { since })]);
+    let plan_recent_failure =
+        |since| plan_candidates(vec![child_candidate(2, 1, ParentState::StaleWhileDown { since })]);
     // The child started failing 6 s ago.
     let suppressed = plan_recent_failure(NOW - ms(5_999));
     assert_eq!(suppressed.announcements.len(), 0);
@@ -280,27 +375,41 @@ fn stale_parent_temporarily_suppresses_earlier_failures() {
         "it depends on monitor-1, which was down when it was last seen"
     );
     assert!(suppressed.suppressions[0].until <= NOW - ms(5_999) + ms(120_000));
-    assert_eq!(plan_recent_failure(NOW - ms(6_000)).announcements.len(), 1, "it began when nobody saw the parent any more");
+    assert_eq!(
+        plan_recent_failure(NOW - ms(6_000)).announcements.len(),
+        1,
+        "it began when nobody saw the parent any more"
+    );
 
     let plan_old_failure = |since| {
         let child = child_candidate(2, 1, ParentState::StaleWhileDown { since });
         plan_candidates(vec![Candidate { started_at: NOW - ms(300_000), ..child }])
     };
     assert_eq!(plan_old_failure(NOW - ms(119_999)).announcements.len(), 0);
-    assert_eq!(plan_old_failure(NOW - ms(120_000)).announcements.len(), 1, "trouble of ours hides nothing for long");
-    assert_eq!(plan_old_failure(NOW + ms(3_600_000)).announcements.len(), 1, "the clock was set back");
+    assert_eq!(
+        plan_old_failure(NOW - ms(120_000)).announcements.len(),
+        1,
+        "trouble of ours hides nothing for long"
+    );
+    assert_eq!(
+        plan_old_failure(NOW + ms(3_600_000)).announcements.len(),
+        1,
+        "the clock was set back"
+    );
 }
 
 #[test]
 fn dependency_cycle_suppresses_only_later_failure() {
-    let first = Candidate { started_at: NOW - ms(9_000), ..child_candidate(1, 2, ParentState::Down) };
+    let first =
+        Candidate { started_at: NOW - ms(9_000), ..child_candidate(1, 2, ParentState::Down) };
     let plan = plan_candidates(vec![first, child_candidate(2, 1, ParentState::Down)]);
     assert_eq!((plan.announcements.len(), plan.announcements[0].incident_id), (1, id(1)));
 }
 
 #[test]
 fn lost_quorum_sends_no_notification() {
-    let plan_with_verdict = |verdict| plan_candidates(vec![Candidate { verdict, ..down_candidate(1, "a.example") }]);
+    let plan_with_verdict =
+        |verdict| plan_candidates(vec![Candidate { verdict, ..down_candidate(1, "a.example") }]);
     assert_eq!(plan_with_verdict(Verdict::Unknown).suppressions.len(), 1);
     for verdict in [Verdict::Up, Verdict::Degraded] {
         let plan = plan_with_verdict(verdict);
@@ -310,8 +419,11 @@ fn lost_quorum_sends_no_notification() {
 
 #[test]
 fn outage_notification_waits_while_regions_recover() {
-    let plan =
-        plan_candidates(vec![Candidate { verdict: Verdict::Up, is_recovering: true, ..down_candidate(1, "a.example") }]);
+    let plan = plan_candidates(vec![Candidate {
+        verdict: Verdict::Up,
+        is_recovering: true,
+        ..down_candidate(1, "a.example")
+    }]);
     assert_eq!((plan.announcements.len(), plan.dismissals.len()), (0, 0));
     assert_eq!(plan.suppressions[0].explanation, "its regions are recovering");
 }
@@ -341,7 +453,10 @@ fn silenced_outage_waits_for_verdict_history() {
     let pending = Candidate {
         resolved: true,
         was_fully_suppressed: true,
-        pending: vec![pending_intent(1, Opened, NOW + ms(75_000)), pending_intent(2, Resolved, NOW + ms(75_000))],
+        pending: vec![
+            pending_intent(1, Opened, NOW + ms(75_000)),
+            pending_intent(2, Resolved, NOW + ms(75_000)),
+        ],
         ..down_candidate(1, "a.example")
     };
     assert_eq!(plan_candidates(vec![pending]), Plan::default());
@@ -362,21 +477,32 @@ fn outage_dropping_below_quorum_sends_low_priority_notification() {
 
     let later = plan(
         &Input {
-            candidates: vec![Candidate { pending: below_quorum.pending[1..].to_vec(), ..below_quorum }],
+            candidates: vec![Candidate {
+                pending: below_quorum.pending[1..].to_vec(),
+                ..below_quorum
+            }],
             ..Input::default()
         },
         NOW + ms(1_000),
     );
-    assert_eq!((later.announcements[0].event_number, later.announcements[0].is_low_priority), (2, true));
+    assert_eq!(
+        (later.announcements[0].event_number, later.announcements[0].is_low_priority),
+        (2, true)
+    );
 }
 
 #[test]
 fn healthy_parent_is_not_common_cause() {
-    let plan_with_parent = |state| plan_candidates(vec![child_candidate(2, 1, state), child_candidate(3, 1, state)]);
-    let healthy = plan_with_parent(ParentState::Healthy { since: NOW - ms(90_000), last_healthy_at: None });
+    let plan_with_parent =
+        |state| plan_candidates(vec![child_candidate(2, 1, state), child_candidate(3, 1, state)]);
+    let healthy =
+        plan_with_parent(ParentState::Healthy { since: NOW - ms(90_000), last_healthy_at: None });
     assert_eq!((healthy.new_groups.len(), healthy.announcements.len()), (0, 2));
     let unknown = plan_with_parent(ParentState::Unknown);
-    assert_eq!((unknown.new_groups[0].cause.kind, unknown.announcements.len()), (CauseKind::Parent, 1));
+    assert_eq!(
+        (unknown.new_groups[0].cause.kind, unknown.announcements.len()),
+        (CauseKind::Parent, 1)
+    );
 
     // A late child joins a group led by a sibling, but not a group led by the parent.
     let plan_late_child = |lead: Candidate| {
@@ -399,7 +525,10 @@ fn healthy_parent_is_not_common_cause() {
 fn shared_causes_ignore_old_failures() {
     let in_network = |number, started_at| Candidate {
         started_at,
-        attributes: GroupingAttributes { networks: ["192.0.2.0/24".to_owned()].into(), ..GroupingAttributes::default() },
+        attributes: GroupingAttributes {
+            networks: ["192.0.2.0/24".to_owned()].into(),
+            ..GroupingAttributes::default()
+        },
         ..down_candidate(number, "unused.example")
     };
     let cause = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".to_owned() };
@@ -438,10 +567,13 @@ fn suppressed_incident_notifies_afterwards_unless_resolved() {
     };
     assert_eq!(plan_candidates(vec![almost_due]).announcements.len(), 0);
     let notified = plan_candidates(vec![Candidate { suppression: None, ..resolved.clone() }]);
-    assert!(notified.announcements[0].opening_included && notified.announcements[0].kind == Resolved);
+    assert!(
+        notified.announcements[0].opening_included && notified.announcements[0].kind == Resolved
+    );
 
     // An announced outage always gets a recovery notification, even during a silence.
-    let paged = Candidate { paged: true, pending: vec![pending_intent(2, Resolved, NOW)], ..resolved };
+    let paged =
+        Candidate { paged: true, pending: vec![pending_intent(2, Resolved, NOW)], ..resolved };
     assert_eq!(plan_candidates(vec![paged]).announcements.len(), 1);
 }
 
@@ -453,9 +585,14 @@ fn low_priority_incidents_never_lead_outage_groups() {
         pending: vec![PendingIntent { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
         ..down_candidate(number, "edge.example")
     };
-    let plan = plan_candidates(vec![low_priority(1), low_priority(2), down_candidate(3, "edge.example")]);
-    let high_priority: Vec<_> = plan.announcements.iter().filter(|send| !send.is_low_priority).collect();
-    assert_eq!((high_priority.len(), high_priority[0].incident_id, high_priority[0].group), (1, id(3), None));
+    let plan =
+        plan_candidates(vec![low_priority(1), low_priority(2), down_candidate(3, "edge.example")]);
+    let high_priority: Vec<_> =
+        plan.announcements.iter().filter(|send| !send.is_low_priority).collect();
+    assert_eq!(
+        (high_priority.len(), high_priority[0].incident_id, high_priority[0].group),
+        (1, id(3), None)
+    );
     assert!(plan.new_groups.iter().all(|form| form.is_low_priority));
 }
 
@@ -484,15 +621,31 @@ fn plan_with_group(candidates: Vec<Candidate>, group: Group) -> Plan {
 
 #[test]
 fn member_leaves_low_priority_group_on_reaching_quorum() {
-    let two_members = plan_with_group(vec![low_priority_member(1), low_priority_member(2)], low_priority_group(2));
+    let two_members = plan_with_group(
+        vec![low_priority_member(1), low_priority_member(2)],
+        low_priority_group(2),
+    );
     assert_eq!(two_members.ungrouped, [id(1), id(2)]);
-    assert_eq!((two_members.announcements.len(), two_members.announcements[0].is_low_priority), (1, false));
+    assert_eq!(
+        (two_members.announcements.len(), two_members.announcements[0].is_low_priority),
+        (1, false)
+    );
     let new_group = &two_members.new_groups[0];
-    assert_eq!((new_group.lead, &new_group.members, new_group.is_low_priority), (id(1), &vec![id(2)], false));
+    assert_eq!(
+        (new_group.lead, &new_group.members, new_group.is_low_priority),
+        (id(1), &vec![id(2)], false)
+    );
     assert!(two_members.closed_groups.is_empty(), "it has members until this was carried out");
 
     let one_member = plan_with_group(vec![low_priority_member(1)], low_priority_group(2));
-    assert_eq!((one_member.ungrouped.len(), one_member.new_groups.len(), one_member.announcements[0].group), (1, 0, None));
+    assert_eq!(
+        (
+            one_member.ungrouped.len(),
+            one_member.new_groups.len(),
+            one_member.announcements[0].group
+        ),
+        (1, 0, None)
+    );
 
     let child = child_candidate(9, 1, ParentState::Down);
     let with_child = plan_with_group(vec![low_priority_member(1), child], low_priority_group(2));
@@ -523,8 +676,10 @@ fn low_priority_incident_does_not_join_outage_group() {
 #[test]
 fn evidence_omits_incidents_sharing_only_healthy_network() {
     let in_network = |number: u128| {
-        let attributes =
-            GroupingAttributes { networks: BTreeSet::from(["192.0.2.0/24".into()]), ..GroupingAttributes::default() };
+        let attributes = GroupingAttributes {
+            networks: BTreeSet::from(["192.0.2.0/24".into()]),
+            ..GroupingAttributes::default()
+        };
         Candidate { attributes, ..down_candidate(number, "") }
     };
     let candidates: Vec<_> = (1..=50).map(in_network).collect();
@@ -532,7 +687,8 @@ fn evidence_omits_incidents_sharing_only_healthy_network() {
     let evidence_size = |population| {
         let population = [(network.clone(), population)].into();
         let input = Input { candidates: candidates.clone(), population, ..Input::default() };
-        let (subset, omitted) = EvidenceSelector::new(&input).select(id(7), EvidenceScope::Causes, 100);
+        let (subset, omitted) =
+            EvidenceSelector::new(&input).select(id(7), EvidenceScope::Causes, 100);
         let original = plan(&input, NOW).for_incident(id(7));
         assert!(plan(&subset, NOW).includes(&original, omitted > 0), "decides the same again");
         (subset.candidates.len(), omitted)
@@ -571,14 +727,15 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
         )| {
             let verdict =
                 [Verdict::Down, Verdict::Up, Verdict::Unknown, Verdict::Degraded][verdict];
-            let intents = (1..).zip(intents).map(|(event, (kind, due, low_priority))| PendingIntent {
-                is_low_priority: low_priority && kind != 1,
-                ..pending_intent(
-                    event,
-                    [Opened, Widened, Resolved][usize::from(kind)],
-                    NOW + ms(due * 1_000),
-                )
-            });
+            let intents =
+                (1..).zip(intents).map(|(event, (kind, due, low_priority))| PendingIntent {
+                    is_low_priority: low_priority && kind != 1,
+                    ..pending_intent(
+                        event,
+                        [Opened, Widened, Resolved][usize::from(kind)],
+                        NOW + ms(due * 1_000),
+                    )
+                });
             let parent_states = [
                 ParentState::Unknown,
                 ParentState::Down,
@@ -618,7 +775,8 @@ fn late_detected_outage_is_not_grouped_with_ongoing() {
         pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
         ..down_candidate(1, "edge.example")
     };
-    let input = Input { candidates: vec![late, down_candidate(2, "edge.example")], ..Input::default() };
+    let input =
+        Input { candidates: vec![late, down_candidate(2, "edge.example")], ..Input::default() };
     let sends = plan(&input, NOW).announcements;
     let sent: Vec<_> = sends.iter().map(|send| (send.incident_id, send.kind, send.group)).collect();
     assert_eq!(sent, [(id(2), Opened, None), (id(1), Resolved, None)]);

@@ -2,30 +2,44 @@
 
 use crate::paging::{NOW, any_candidate, down_candidate, id, low_priority_group};
 use hyperverge_control_core::ids::GroupId;
-use hyperverge_control_core::paging::{Group, Input, DeferredBatches, plan};
+use hyperverge_control_core::paging::{DeferredBatches, Group, Input, plan};
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 
 #[test]
 fn batching_prioritises_unrelated_outage_and_keeps_groups_together() {
     let group = |number: u128| {
-        let mut group =
-            Group { id: GroupId::from_u128(100 + number), is_low_priority: false, ..low_priority_group(1) };
+        let mut group = Group {
+            id: GroupId::from_u128(100 + number),
+            is_low_priority: false,
+            ..low_priority_group(1)
+        };
         group.cause.value = format!("host-{number}");
         group
     };
     let hosts = [0, 1, 0, 1, 2, 2, 2, 2, 2, 9];
-    let candidates = (0..).zip(hosts).map(|(number, host)| down_candidate(number, &format!("host-{host}")));
+    let candidates =
+        (0..).zip(hosts).map(|(number, host)| down_candidate(number, &format!("host-{host}")));
     let groups = (0..3).map(group).collect();
     let input = Input { candidates: candidates.collect(), groups, ..Input::default() };
     let full_plan = plan(&input, NOW);
     assert_eq!(DeferredBatches::new(&input, &full_plan, 9, NOW), DeferredBatches::default());
 
     let deferred = DeferredBatches::new(&input, &full_plan, 3, NOW);
-    let numbers = deferred.batches.iter().map(|batch| Vec::from_iter(batch.iter().map(|incident_id| incident_id.as_u128())));
+    let numbers = deferred
+        .batches
+        .iter()
+        .map(|batch| Vec::from_iter(batch.iter().map(|incident_id| incident_id.as_u128())));
     assert_eq!(Vec::from_iter(numbers), [vec![0, 2], vec![1, 3], vec![4, 5, 6], vec![7, 8]]);
     let (_, first_plan) = deferred.plan_first_batch(input, NOW);
-    assert_eq!((first_plan.announcements[0].incident_id, first_plan.announcements.len(), first_plan.joins.len()), (id(9), 1, 0));
+    assert_eq!(
+        (
+            first_plan.announcements[0].incident_id,
+            first_plan.announcements.len(),
+            first_plan.joins.len()
+        ),
+        (id(9), 1, 0)
+    );
 }
 
 proptest! {

@@ -2,7 +2,8 @@
 
 use crate::units::ms;
 use hyperverge_control_core::assignment::{
-    Agent, CurrentAssignment, Health, PlannerInput, Monitor, AssignmentRejection, Region, VersionInput, compare_versions, plan,
+    Agent, AssignmentRejection, CurrentAssignment, Health, Monitor, PlannerInput, Region,
+    VersionInput, compare_versions, plan,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::Timestamp;
@@ -79,8 +80,11 @@ fn assigned_count(input: &PlannerInput, agent: &str) -> usize {
 
 fn reject_all_monitors(input: &mut PlannerInput, agent: &str, current_revision: Option<i64>) {
     input.rejections.retain(|rejection| rejection.agent_id != agent);
-    let to_rejection =
-        |monitor: &Monitor| AssignmentRejection { monitor_id: monitor.id, agent_id: agent.to_owned(), current_revision };
+    let to_rejection = |monitor: &Monitor| AssignmentRejection {
+        monitor_id: monitor.id,
+        agent_id: agent.to_owned(),
+        current_revision,
+    };
     input.rejections.extend(input.monitors.iter().map(to_rejection));
 }
 
@@ -159,7 +163,12 @@ fn version_comparison_reports_regressions_and_unsupported_monitors() {
     let groups =
         compare_versions(&VersionInput { agents: &agents, regions, monitors, results: &results });
     let by_version: BTreeMap<_, _> = (groups.iter().enumerate())
-        .map(|(index, group)| (&*group.version, (index, group.unsupported_monitors.clone(), group.exclusive_failures.clone())))
+        .map(|(index, group)| {
+            (
+                &*group.version,
+                (index, group.unsupported_monitors.clone(), group.exclusive_failures.clone()),
+            )
+        })
         .collect();
     assert_eq!(by_version["0.10.0"], (0, [].into(), [monitors[1].id].into()));
     assert_eq!(by_version["0.9.0"], (1, [monitors[0].id].into(), [].into()));

@@ -68,13 +68,22 @@ fn incident_with_text(text: &str) -> PostMortemData {
         is_settling: false,
         acknowledged: Some((STARTED_AT + ms(90_000), text.into())),
         events: vec![
-            event(1, STARTED_AT + ms(12_000), "opened", "local", vec![region("eu", Down, STARTED_AT, text)]),
+            event(
+                1,
+                STARTED_AT + ms(12_000),
+                "opened",
+                "local",
+                vec![region("eu", Down, STARTED_AT, text)],
+            ),
             event(
                 2,
                 STARTED_AT + ms(20_000),
                 "widened",
                 "global",
-                vec![region("eu", Down, STARTED_AT, text), region("us", Down, STARTED_AT + ms(10_000), text)],
+                vec![
+                    region("eu", Down, STARTED_AT, text),
+                    region("us", Down, STARTED_AT + ms(10_000), text),
+                ],
             ),
             Event {
                 summary: text.into(),
@@ -101,7 +110,11 @@ fn incident_with_text(text: &str) -> PostMortemData {
             delivery("opened", 2, "delivered", Some(STARTED_AT + ms(27_000))),
             delivery("resolved", 4, "dead", None),
         ],
-        comments: vec![Comment { at: STARTED_AT + ms(100_000), author: text.into(), text: text.into() }],
+        comments: vec![Comment {
+            at: STARTED_AT + ms(100_000),
+            author: text.into(),
+            text: text.into(),
+        }],
         group: Some(Group {
             summary: text.into(),
             members: vec![Member {

@@ -110,6 +110,10 @@ fn single_lossy_region_does_not_delay_recovery() {
         monitor.run_round(0..3, |region, round| {
             (region == 0 && round % 3 == 0) || (40..50).contains(&round)
         });
-        assert!(monitor.round < 52 || !monitor.recent.is_rate_suspected(), "round {}", monitor.round);
+        assert!(
+            monitor.round < 52 || !monitor.recent.is_rate_suspected(),
+            "round {}",
+            monitor.round
+        );
     }
 }

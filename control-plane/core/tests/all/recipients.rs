@@ -10,7 +10,7 @@ use hyperverge_control_core::notification::limits::{
     MAX_MATCH_LABELS, MAX_ROUTE_CHANNELS, MAX_SUPPRESSION_DURATION, MAX_SUPPRESSION_MONITORS,
 };
 use hyperverge_control_core::notification::route::{
-    IncidentAttributes, RouteMatcher, Recipients, Route, matching_routes, select_recipients,
+    IncidentAttributes, Recipients, Route, RouteMatcher, matching_routes, select_recipients,
 };
 use hyperverge_control_core::notification::suppression::{
     ActiveSuppression, Matchers, Suppression, SuppressionKind, matching_suppression,
@@ -51,22 +51,31 @@ fn error_fields(problems: &[FieldProblem]) -> Vec<&str> {
 
 #[test]
 fn degraded_and_unknown_incidents_use_monitor_channels() {
-    let degraded = IncidentAttributes { verdict: Verdict::Degraded, severity: Severity::Warning, ..outage_facts() };
+    let degraded = IncidentAttributes {
+        verdict: Verdict::Degraded,
+        severity: Severity::Warning,
+        ..outage_facts()
+    };
     let no_data = IncidentAttributes { verdict: Verdict::Unknown, ..degraded.clone() };
-    let unconfirmed = IncidentAttributes { verdict: Verdict::Unknown, scope: Scope::Local, ..outage_facts() };
+    let unconfirmed =
+        IncidentAttributes { verdict: Verdict::Unknown, scope: Scope::Local, ..outage_facts() };
     for facts in [&degraded, &no_data, &unconfirmed] {
         assert!(!facts.is_low_priority(), "{facts:?}");
         assert!(route_matches(&json!({}), facts), "{facts:?}");
         assert_eq!(select_recipients(&[], &[], facts), Recipients::Defaults);
     }
     assert!(!route_matches(&json!({"severity": ["critical"]}), &degraded));
-    assert!(route_matches(&json!({"scope": ["regional", "global"]}), &unconfirmed), "silence hides it");
+    assert!(
+        route_matches(&json!({"scope": ["regional", "global"]}), &unconfirmed),
+        "silence hides it"
+    );
     assert!(IncidentAttributes { scope: Scope::Local, ..degraded }.is_low_priority());
 }
 
 #[test]
 fn route_matches_on_labels_severity_scope_and_subject() {
-    let local = IncidentAttributes { scope: Scope::Local, severity: Severity::Warning, ..outage_facts() };
+    let local =
+        IncidentAttributes { scope: Scope::Local, severity: Severity::Warning, ..outage_facts() };
     let agent = IncidentAttributes {
         subject: SubjectKind::Agent,
         labels: Labels::new(),
@@ -107,7 +116,8 @@ fn mismatches_list_every_differing_field() {
         "severity": ["info"], "scope": ["local"], "subject": ["region"],
     }))
     .unwrap();
-    let messages: Vec<String> = criteria.mismatches(&outage_facts()).iter().map(ToString::to_string).collect();
+    let messages: Vec<String> =
+        criteria.mismatches(&outage_facts()).iter().map(ToString::to_string).collect();
     assert_eq!(
         messages,
         [
@@ -125,30 +135,54 @@ fn recipients_combine_monitor_channels_and_routes() {
     let monitor_channels = ["phone".to_owned(), "mail".to_owned()];
     let routes = [
         parse_route(json!({ "name": "all", "channels": ["mail", "chat"] })),
-        parse_route(json!({ "name": "near", "match": { "scope": ["local"] }, "channels": ["log"] })),
-        parse_route(json!({ "name": "fleet", "match": { "subject": ["agent"] }, "channels": ["ops"] })),
+        parse_route(
+            json!({ "name": "near", "match": { "scope": ["local"] }, "channels": ["log"] }),
+        ),
+        parse_route(
+            json!({ "name": "fleet", "match": { "subject": ["agent"] }, "channels": ["ops"] }),
+        ),
     ];
     let channels = |names: &[&str]| {
         Recipients::Channels(names.iter().map(|name| (*name).to_owned()).collect())
     };
     let local = IncidentAttributes { scope: Scope::Local, ..outage_facts() };
-    let agent = IncidentAttributes { subject: SubjectKind::Agent, scope: Scope::Regional, ..outage_facts() };
+    let agent = IncidentAttributes {
+        subject: SubjectKind::Agent,
+        scope: Scope::Regional,
+        ..outage_facts()
+    };
 
-    assert_eq!(select_recipients(&monitor_channels, &routes, &outage_facts()), channels(&["phone", "mail", "chat"]));
+    assert_eq!(
+        select_recipients(&monitor_channels, &routes, &outage_facts()),
+        channels(&["phone", "mail", "chat"])
+    );
     assert_eq!(select_recipients(&[], &routes, &outage_facts()), channels(&["mail", "chat"]));
-    assert_eq!(select_recipients(&monitor_channels, &[], &outage_facts()), channels(&["phone", "mail"]));
+    assert_eq!(
+        select_recipients(&monitor_channels, &[], &outage_facts()),
+        channels(&["phone", "mail"])
+    );
     assert_eq!(select_recipients(&[], &[], &outage_facts()), Recipients::Defaults);
-    assert_eq!(select_recipients(&monitor_channels, &routes, &local), channels(&["log"]), "quiet: never to notify");
+    assert_eq!(
+        select_recipients(&monitor_channels, &routes, &local),
+        channels(&["log"]),
+        "quiet: never to notify"
+    );
     assert_eq!(select_recipients(&monitor_channels, &routes, &agent), channels(&["ops"]));
     let no_recipients = Recipients::Nobody { reason: "no route names it".into() };
     assert_eq!(select_recipients(&monitor_channels, &routes[..1], &local), no_recipients);
-    assert_eq!(select_recipients(&monitor_channels, &routes[..1], &agent), no_recipients, "and never to the defaults");
+    assert_eq!(
+        select_recipients(&monitor_channels, &routes[..1], &agent),
+        no_recipients,
+        "and never to the defaults"
+    );
 }
 
 #[test]
 fn invalid_route_reports_field_path() {
-    let too_many_channels: Vec<String> = (0..=MAX_ROUTE_CHANNELS).map(|n| format!("c{n}")).collect();
-    let too_many_labels: Labels = (0..=MAX_MATCH_LABELS).map(|n| (format!("l{n}"), "x".into())).collect();
+    let too_many_channels: Vec<String> =
+        (0..=MAX_ROUTE_CHANNELS).map(|n| format!("c{n}")).collect();
+    let too_many_labels: Labels =
+        (0..=MAX_MATCH_LABELS).map(|n| (format!("l{n}"), "x".into())).collect();
     for (route, expected) in [
         (json!({ "name": "r", "channels": ["c"] }), vec![]),
         (json!({ "name": "A b", "channels": ["c"] }), vec!["name"]),
@@ -221,9 +255,16 @@ fn suppression_matches_on_monitor_names_and_labels() {
         (json!({ "labels": { "team": "web" }, "monitors": ["checkout"] }), false),
         (json!({ "labels": { "team": "payments" }, "monitors": ["search"] }), false),
     ] {
-        assert_eq!(parse_matchers(json.clone()).matches_incident(&outage_facts()), expected, "{json}");
+        assert_eq!(
+            parse_matchers(json.clone()).matches_incident(&outage_facts()),
+            expected,
+            "{json}"
+        );
     }
-    assert!(!parse_matchers(json!({ "monitors": ["*"] })).matches_incident(&region), "it is no monitor");
+    assert!(
+        !parse_matchers(json!({ "monitors": ["*"] })).matches_incident(&region),
+        "it is no monitor"
+    );
 }
 
 #[test]
@@ -249,21 +290,33 @@ fn latest_ending_suppression_is_chosen() {
     assert_eq!(active_at(ts(0)), expected(ts(50), SuppressionKind::Silence, 1, "silence 1"));
     assert_eq!(active_at(ts(49)), expected(ts(50), SuppressionKind::Silence, 1, "silence 1"));
     assert_eq!(active_at(ts(50)), None, "the end is the first moment without it");
-    assert_eq!(active_at(ts(60)), expected(ts(70), SuppressionKind::Maintenance, 4, "maintenance 4"));
-    assert_eq!(matching_suppression(&suppressions[1..], &outage_facts(), ts(25)).unwrap().until, ts(40));
+    assert_eq!(
+        active_at(ts(60)),
+        expected(ts(70), SuppressionKind::Maintenance, 4, "maintenance 4")
+    );
+    assert_eq!(
+        matching_suppression(&suppressions[1..], &outage_facts(), ts(25)).unwrap().until,
+        ts(40)
+    );
 }
 
 #[test]
 fn invalid_suppression_reports_field_path() {
     let now = 1_000;
     let valid = parse_matchers(json!({ "monitors": ["a"] }));
-    let too_many_monitors: Vec<String> = (0..=MAX_SUPPRESSION_MONITORS).map(|n| format!("m{n}")).collect();
+    let too_many_monitors: Vec<String> =
+        (0..=MAX_SUPPRESSION_MONITORS).map(|n| format!("m{n}")).collect();
     for (matchers, starts_at, ends_at, expected) in [
         (valid.clone(), 0, 2_000, vec![]),
         (parse_matchers(json!({})), 0, 2_000, vec!["matchers"]),
         (parse_matchers(json!({ "monitors": ["A"] })), 0, 2_000, vec!["matchers.monitors[0]"]),
         (parse_matchers(json!({ "monitors": ["a", "a"] })), 0, 2_000, vec!["matchers.monitors[1]"]),
-        (parse_matchers(json!({ "monitors": too_many_monitors })), 0, 2_000, vec!["matchers.monitors"]),
+        (
+            parse_matchers(json!({ "monitors": too_many_monitors })),
+            0,
+            2_000,
+            vec!["matchers.monitors"],
+        ),
         (parse_matchers(json!({ "labels": { "": "x" } })), 0, 2_000, vec!["matchers.labels."]),
         (valid.clone(), 2_000, 2_000, vec!["ends_at"]),
         (valid.clone(), 0, 1_000, vec!["ends_at"]),

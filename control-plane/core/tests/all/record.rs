@@ -7,12 +7,13 @@ use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::Verdict::{Degraded, Down, Unknown, Up};
 use hyperverge_control_core::correlation::{CheckReport, SlotReport};
 use hyperverge_control_core::history::{
-    ReceivedReport, CountedSuccesses, DistrustPeriod, History, PastAssignment, RegionHistory, RegionAbility,
-    Revision, Revocation, BatchWatermark,
+    BatchWatermark, CountedSuccesses, DistrustPeriod, History, PastAssignment, ReceivedReport,
+    RegionAbility, RegionHistory, Revision, Revocation,
 };
 use hyperverge_control_core::ids::{IncidentId, RegionId};
 use hyperverge_control_core::record::{
-    RecomputeCause, ExistingIncident, RecomputeRequest, VerdictHistory, IncidentRepair, Window, end_time_repairs, compute_history, plan_repairs, plan_rewrite,
+    ExistingIncident, IncidentRepair, RecomputeCause, RecomputeRequest, VerdictHistory, Window,
+    compute_history, end_time_repairs, plan_repairs, plan_rewrite,
 };
 use hyperverge_control_core::uptime::{TimeSpent, Timeline, VerdictChange};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -36,7 +37,8 @@ fn revision(number: i64, second: i64, overrides: &Value) -> Revision {
 /// check, `p` for a check forbidden by the host and a space for no check.
 fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History {
     let mut history = History { revisions: vec![revision(1, 0, &json!({}))], ..History::default() };
-    let edited = edits.iter().zip(2..).map(|((at, overrides), number)| revision(number, *at, overrides));
+    let edited =
+        edits.iter().zip(2..).map(|((at, overrides), number)| revision(number, *at, overrides));
     history.revisions.extend(edited);
 
     for (pattern, index) in regions.iter().zip(0u128..) {
@@ -88,7 +90,8 @@ fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History {
                 message,
                 failure: None,
             };
-            let active_revision = history.revisions.iter().rfind(|revision| revision.created_at <= ts(started_at));
+            let active_revision =
+                history.revisions.iter().rfind(|revision| revision.created_at <= ts(started_at));
             history.arrivals.push(ReceivedReport {
                 received_at: ts(0),
                 region_id,
@@ -153,13 +156,22 @@ fn verdict_starts_at_check_that_completes_quorum() {
 #[test]
 fn edits_preserve_ongoing_outage_and_earlier_history() {
     let edit = |overrides| [(5, overrides)];
-    assert_eq!(verdict_pattern(&["..xxx  xxx.."], &edit(json!({ "name": "store" }))), "..xxxxxxxx..");
+    assert_eq!(
+        verdict_pattern(&["..xxx  xxx.."], &edit(json!({ "name": "store" }))),
+        "..xxxxxxxx.."
+    );
     let regions = ["..xxxxxxxx..", "..xxxxxxxx..", "..xxx       "];
-    assert_eq!(verdict_pattern(&regions, &edit(json!({ "regions": ["r0", "r1"] }))), "..xxxxxxxx..");
+    assert_eq!(
+        verdict_pattern(&regions, &edit(json!({ "regions": ["r0", "r1"] }))),
+        "..xxxxxxxx.."
+    );
     let quorum_any = json!({ "policy": { "quorum": "any", "stale_after": "10s" } });
     assert_eq!(verdict_pattern(&["..xxxxxx..", ".........."], &edit(quorum_any)), ".....xxx..");
     let unreachable_quorum = json!({ "policy": { "quorum": 3, "stale_after": "10s" } });
-    assert_eq!(verdict_pattern(&["..xxxxxx..", "..xxxxxx.."], &edit(unreachable_quorum)), "..xxx?????");
+    assert_eq!(
+        verdict_pattern(&["..xxxxxx..", "..xxxxxx.."], &edit(unreachable_quorum)),
+        "..xxx?????"
+    );
 }
 
 #[test]
@@ -173,7 +185,8 @@ fn pause_ends_outage_and_has_no_verdict() {
 #[test]
 fn outage_continues_through_missing_data() {
     let computed = compute_full(build_history(&["..xxx            xx..."], &[]), 22);
-    let spans: Vec<_> = computed.outages.iter().map(|outage| (outage.started_at, outage.ended_at)).collect();
+    let spans: Vec<_> =
+        computed.outages.iter().map(|outage| (outage.started_at, outage.ended_at)).collect();
     assert_eq!(spans, [(ts(2 * SECOND), Some(ts(19 * SECOND)))]);
 }
 
@@ -239,13 +252,20 @@ fn second_outage_while_offline_gets_separate_incident() {
         recovered_at: Some(ts(end * SECOND)),
     };
 
-    let late_repairs = plan_repairs(&computed.outages, &incidents, &full_window(20), RecomputeCause::LateResults);
+    let late_repairs =
+        plan_repairs(&computed.outages, &incidents, &full_window(20), RecomputeCause::LateResults);
     assert_eq!(late_repairs, [span(6), IncidentRepair::CreateMissing(&computed.outages[1])]);
-    assert_eq!(plan_repairs(&computed.outages, &incidents, &full_window(20), RecomputeCause::StateChange), late_repairs);
+    assert_eq!(
+        plan_repairs(&computed.outages, &incidents, &full_window(20), RecomputeCause::StateChange),
+        late_repairs
+    );
     assert_eq!(plan_repairs(&computed.outages, &[], &full_window(20), RecomputeCause::Upgrade), []);
 
     let partial_outages = compute_full(build_history(&["..xxxx....xx"], &[]), 12).outages;
-    assert_eq!(plan_repairs(&partial_outages, &incidents, &full_window(12), RecomputeCause::LateResults), [span(6)]);
+    assert_eq!(
+        plan_repairs(&partial_outages, &incidents, &full_window(12), RecomputeCause::LateResults),
+        [span(6)]
+    );
 }
 
 #[test]
@@ -263,20 +283,31 @@ fn open_incident_is_split_at_missed_recovery() {
         is_rate: false,
         is_local: false,
     };
-    let span =
-        IncidentRepair::UpdateSpan { incident_id: id, started_at: Some(ts(started_at)), recovered_at: None };
+    let span = IncidentRepair::UpdateSpan {
+        incident_id: id,
+        started_at: Some(ts(started_at)),
+        recovered_at: None,
+    };
     let outages = compute_full(build_history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
     let split = IncidentRepair::Split {
         recovered_at: ts(5 * SECOND),
         end: outages[0].end.unwrap(),
         next: &outages[2],
     };
-    let repaired = plan_repairs(&outages, std::slice::from_ref(&open), &full_window(20), RecomputeCause::LateResults);
+    let repaired = plan_repairs(
+        &outages,
+        std::slice::from_ref(&open),
+        &full_window(20),
+        RecomputeCause::LateResults,
+    );
     assert_eq!(repaired, [span.clone(), split, IncidentRepair::CreateMissing(&outages[1])]);
 
     let unchanged = [span];
     let flapping = ExistingIncident { flaps: true, ..open };
-    assert_eq!(plan_repairs(&outages, &[flapping], &full_window(20), RecomputeCause::LateResults), unchanged);
+    assert_eq!(
+        plan_repairs(&outages, &[flapping], &full_window(20), RecomputeCause::LateResults),
+        unchanged
+    );
 
     // The incident isn't split if the recovery is too short or one region keeps failing.
     let fails_twice = "..xxx......xxxxxxxxx";
@@ -284,7 +315,12 @@ fn open_incident_is_split_at_missed_recovery() {
     for regions in [&["..xxx..xxxxxxxxxxxxx"][..], &[fails_twice, fails_twice, keeps_failing]] {
         let outages = compute_full(build_history(regions, &[]), 20).outages;
         assert_eq!(outages.len(), 2);
-        let repaired = plan_repairs(&outages, std::slice::from_ref(&open), &full_window(20), RecomputeCause::LateResults);
+        let repaired = plan_repairs(
+            &outages,
+            std::slice::from_ref(&open),
+            &full_window(20),
+            RecomputeCause::LateResults,
+        );
         assert_eq!(repaired, unchanged, "{regions:?}");
     }
 }
@@ -321,7 +357,10 @@ fn incident_is_matched_to_notified_outage() {
 #[test]
 fn brief_failure_overlap_is_not_notifiable() {
     let outages = compute_full(build_history(&["..xx......xxx......."], &[]), 20).outages;
-    assert_eq!(outages.iter().map(|outage| outage.is_notifiable()).collect::<Vec<_>>(), [false, true]);
+    assert_eq!(
+        outages.iter().map(|outage| outage.is_notifiable()).collect::<Vec<_>>(),
+        [false, true]
+    );
 }
 
 #[test]
@@ -345,13 +384,22 @@ fn missed_outage_gets_incident_unless_brief() {
     assert_eq!(repaired, [IncidentRepair::CreateMissing(&outages[0])]);
 
     let resolved_late = [ExistingIncident { ended_at: Some(ts(60 * SECOND)), ..local[0].clone() }];
-    let shortened =
-        IncidentRepair::UpdateSpan { incident_id: id, started_at: None, recovered_at: Some(ts(8 * SECOND)) };
+    let shortened = IncidentRepair::UpdateSpan {
+        incident_id: id,
+        started_at: None,
+        recovered_at: Some(ts(8 * SECOND)),
+    };
     let failures = compute_full(history.clone(), 10).failures;
-    let end_repairs = end_time_repairs((&failures, &outages), &resolved_late, &full_window(10), RecomputeCause::LateResults);
+    let end_repairs = end_time_repairs(
+        (&failures, &outages),
+        &resolved_late,
+        &full_window(10),
+        RecomputeCause::LateResults,
+    );
     assert_eq!(end_repairs, [shortened]);
 
-    for arrival in history.arrivals.iter_mut().filter(|arrival| arrival.region_id == RegionId::from_u128(1))
+    for arrival in
+        history.arrivals.iter_mut().filter(|arrival| arrival.region_id == RegionId::from_u128(1))
     {
         let SlotReport::Check(check) = &mut arrival.report else { panic!("a check") };
         check.started_at += ms(1_500);
@@ -364,7 +412,8 @@ fn missed_outage_gets_incident_unless_brief() {
 #[test]
 fn local_incident_ends_when_failing_regions_recover() {
     let repaired_end = |regions: &[&str], is_local| {
-        let VerdictHistory { failures, outages, .. } = compute_full(build_history(regions, &[]), 20);
+        let VerdictHistory { failures, outages, .. } =
+            compute_full(build_history(regions, &[]), 20);
         let incident = ExistingIncident {
             id: IncidentId::from_u128(7),
             started_at: ts(2 * SECOND),
@@ -375,18 +424,34 @@ fn local_incident_ends_when_failing_regions_recover() {
             is_rate: false,
             is_local,
         };
-        match end_time_repairs((&failures, &outages), &[incident], &full_window(20), RecomputeCause::StateChange)[..] {
-            [IncidentRepair::UpdateSpan { recovered_at, .. }] => recovered_at.map(|at| at.as_millis() / SECOND),
+        match end_time_repairs(
+            (&failures, &outages),
+            &[incident],
+            &full_window(20),
+            RecomputeCause::StateChange,
+        )[..]
+        {
+            [IncidentRepair::UpdateSpan { recovered_at, .. }] => {
+                recovered_at.map(|at| at.as_millis() / SECOND)
+            }
             _ => None,
         }
     };
 
     let fails_once = "..xxxx..............";
     let healthy = "....................";
-    assert_eq!(repaired_end(&[fails_once, "..              ...."], true), Some(6), "the other one was offline");
+    assert_eq!(
+        repaired_end(&[fails_once, "..              ...."], true),
+        Some(6),
+        "the other one was offline"
+    );
     assert_eq!(repaired_end(&["..xxxx...xxx........", healthy], true), Some(12));
     assert_eq!(repaired_end(&["..xxxx...xxxxxxxxxxx", healthy], true), None);
-    assert_eq!(repaired_end(&["..xxxx              ", healthy], true), None, "no data is no recovery");
+    assert_eq!(
+        repaired_end(&["..xxxx              ", healthy], true),
+        None,
+        "no data is no recovery"
+    );
     assert_eq!(repaired_end(&[fails_once, healthy], false), None, "it is about something else");
 }
 
@@ -437,24 +502,39 @@ fn outage_ignores_incident_starting_after_window() {
 #[test]
 fn outage_with_offline_region_ends_when_quorum_breaks() {
     let regions = ["..xxxxxxxxxxxxxx....", "..xxxxxxxxxxxxxxx...", "..xx                "];
-    assert_eq!(compute_full(build_history(&regions, &[]), 20).outages[0].ended_at, Some(ts(16 * SECOND)));
+    assert_eq!(
+        compute_full(build_history(&regions, &[]), 20).outages[0].ended_at,
+        Some(ts(16 * SECOND))
+    );
 }
 
 #[test]
 fn edit_during_recovery_preserves_warning_end_time() {
     let policy = json!({ "policy": { "recover_after": 3, "stale_after": "10s" } });
-    assert_eq!(verdict_pattern(&["..ssss......"], &[(1, policy.clone()), (8, policy)]), "..ssss......");
+    assert_eq!(
+        verdict_pattern(&["..ssss......"], &[(1, policy.clone()), (8, policy)]),
+        "..ssss......"
+    );
 }
 
 #[test]
 fn window_skips_time_with_deleted_results() {
-    let request =
-        RecomputeRequest { cause: RecomputeCause::Upgrade, from: ts(0), until: ts(900 * SECOND), marked_at: ts(0) };
+    let request = RecomputeRequest {
+        cause: RecomputeCause::Upgrade,
+        from: ts(0),
+        until: ts(900 * SECOND),
+        marked_at: ts(0),
+    };
     let revisions = [revision(1, 0, &json!({}))];
     let window_start = |retained_from| {
-        request.next_window(&revisions, ts(retained_from * SECOND), request.until, request.until).map(|window| window.range.start)
+        request
+            .next_window(&revisions, ts(retained_from * SECOND), request.until, request.until)
+            .map(|window| window.range.start)
     };
-    assert_eq!([window_start(0), window_start(100), window_start(900)], [Some(ts(0)), Some(ts(115 * SECOND)), None]);
+    assert_eq!(
+        [window_start(0), window_start(100), window_start(900)],
+        [Some(ts(0)), Some(ts(115 * SECOND)), None]
+    );
 }
 
 fn arb_pattern() -> impl Strategy<Value = String> {

@@ -30,7 +30,9 @@ fn recorded_inputs_produce_recorded_plans() {
         for (index, line) in lines.lines().enumerate() {
             let recorded: RecordedDecision = serde_json::from_str(line).expect("a decision");
             let actual = plan(&recorded.input, ts(recorded.now));
-            let is_outage_announcement = |send: &&PlannedAnnouncement| !send.is_low_priority && send.kind == NoticeKind::Opened;
+            let is_outage_announcement = |send: &&PlannedAnnouncement| {
+                !send.is_low_priority && send.kind == NoticeKind::Opened
+            };
             notifications += actual.announcements.iter().filter(is_outage_announcement).count();
             if actual != recorded.plan {
                 let actual_json = serde_json::to_string(&actual).unwrap();

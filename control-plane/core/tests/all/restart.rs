@@ -7,8 +7,8 @@ use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{MonitorRegion, RegionAssignment, Scope, Verdict};
 use hyperverge_control_core::evaluation::{
-    MonitorChanges, MonitorSnapshot, MonitorState, OutdatedHistory, RegionReports, MonitorWithRegions,
-    evaluate, plan_recheck,
+    MonitorChanges, MonitorSnapshot, MonitorState, MonitorWithRegions, OutdatedHistory,
+    RegionReports, evaluate, plan_recheck,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::Timestamp;
@@ -54,7 +54,11 @@ fn snapshot(now: Timestamp, east_reported: bool) -> MonitorSnapshot {
         revision: 2,
         revised_at: Some(EDITED_AT),
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
-        regions: vec![east, assigned_region("north", Some(now)), assigned_region("west", Some(now))],
+        regions: vec![
+            east,
+            assigned_region("north", Some(now)),
+            assigned_region("west", Some(now)),
+        ],
         recent_checks: Default::default(),
     };
     let state = MonitorState {
@@ -132,7 +136,8 @@ fn recovery_with_unknown_time_is_uncertain() {
         evaluate(&mut stalled, &[batch], ms(0), now).is_recovery_uncertain
     };
 
-    let previous_states = [(Verdict::Down, None), (Verdict::Up, None), (Verdict::Up, Some(now - ms(5_000)))];
+    let previous_states =
+        [(Verdict::Down, None), (Verdict::Up, None), (Verdict::Up, Some(now - ms(5_000)))];
     assert_eq!(previous_states.map(is_uncertain), [true, true, false]);
 }
 

@@ -29,9 +29,11 @@ fn new_validator(undated: bool) -> RowValidator {
         requested_at: ts(40_600),
     };
     let other_monitor_order = ConfirmationOrder { monitor_id: MonitorId::from_u128(9), ..order };
-    let orders =
-        [(ConfirmationId::from_u128(7), order), (ConfirmationId::from_u128(8), other_monitor_order)]
-            .into();
+    let orders = [
+        (ConfirmationId::from_u128(7), order),
+        (ConfirmationId::from_u128(8), other_monitor_order),
+    ]
+    .into();
     let boot_id = undated.then_some(BootId::max());
     RowValidator::new([assignment(10, Some(20)), assignment(30, None)], orders, boot_id, ts(NOW))
 }
@@ -130,7 +132,10 @@ fn invalid_row_reports_offending_field() {
 fn confirmation_result_requires_prior_request() {
     let validator = new_validator(false);
     let accepted = validator.validate_row(&confirmation_row()).unwrap();
-    assert_eq!((accepted.row.confirmation_id, accepted.row.confirmation_index), (ConfirmationId::from_u128(7), 2));
+    assert_eq!(
+        (accepted.row.confirmation_id, accepted.row.confirmation_index),
+        (ConfirmationId::from_u128(7), 2)
+    );
     let mark = ConfirmationCheckId { id: ConfirmationId::from_u128(7), index: 2 };
     assert!(
         matches!(accepted.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == mark)
@@ -139,8 +144,13 @@ fn confirmation_result_requires_prior_request() {
     // A confirmation check may run during a slot that isn't assigned to the agent, so only the
     // start time is rejected here.
     let mut too_early = ResultRow { slot: 25, ..confirmation_row() };
-    (too_early.due_us, too_early.started_us, too_early.ended_us) = (25_600_000, 25_600_000, 25_600_000);
-    assert_eq!(rejected_field(validator.validate_row(&too_early)), Some("started_us"), "before it was asked");
+    (too_early.due_us, too_early.started_us, too_early.ended_us) =
+        (25_600_000, 25_600_000, 25_600_000);
+    assert_eq!(
+        rejected_field(validator.validate_row(&too_early)),
+        Some("started_us"),
+        "before it was asked"
+    );
 
     type InvalidCase = (&'static str, fn(&mut ResultRow));
     let cases: [InvalidCase; 10] = [
@@ -188,8 +198,20 @@ fn missed_ranges_are_validated_and_reported_by_reason() {
         reason: reason.into(),
     };
 
-    assert!(validator.validate_missed(&missed(MissedReason::Overload, 30, 40)).unwrap().report.is_some());
-    assert!(validator.validate_missed(&missed(MissedReason::SpoolFull, 30, 40)).unwrap().report.is_none());
+    assert!(
+        validator
+            .validate_missed(&missed(MissedReason::Overload, 30, 40))
+            .unwrap()
+            .report
+            .is_some()
+    );
+    assert!(
+        validator
+            .validate_missed(&missed(MissedReason::SpoolFull, 30, 40))
+            .unwrap()
+            .report
+            .is_none()
+    );
     for invalid in [
         missed(MissedReason::Overload, 40, 30),
         missed(MissedReason::Overload, 20, 30),

@@ -5,7 +5,8 @@ use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{
-    Chart, DAY_US, DaySegment, PointState, DurationBucket, StoredCheck, DaySummary, build_state_spans, unpack_timings,
+    Chart, DAY_US, DaySegment, DaySummary, DurationBucket, PointState, StoredCheck,
+    build_state_spans, unpack_timings,
 };
 use hyperverge_control_core::time::{Micros, TimeDelta};
 use hyperverge_protocol::wire;
@@ -49,25 +50,31 @@ fn any_check() -> impl Strategy<Value = StoredCheck> {
     let phases = proptest::array::uniform5(proptest::option::of(0i64..30_000_000));
     let times = (0i64..2_880, 0i64..5_000, 0i64..60_000_000, 0i64..3_600_000);
     let extras = (0i64..3, 1i64..=5, proptest::option::of(0i64..100_000), any::<bool>());
-    (times, phases, extras).prop_map(|((number, start_delay, duration, arrival_delay), phases, extras)| {
-        let (confirmation_index, outcome, lag, has_details) = extras;
-        let mut check = stored_check(slot_due_us(number) + confirmation_index * 7, outcome, duration);
-        let row = &mut check.row;
-        row.confirmation_index = confirmation_index;
-        row.confirmation_id =
-            if confirmation_index > 0 { ConfirmationId::from_u128(5) } else { ConfirmationId::nil() };
-        row.started = row.due + us(start_delay * 1_000);
-        row.ended = row.started + us(duration);
-        [row.resolve, row.connect, row.tls, row.processing, row.transfer] =
-            phases.map(|phase| phase.map(us));
-        row.details = has_details.then(|| vec![7; 300]);
-        row.certificate_expires_s = has_details.then_some(2_000_000_000);
-        check.received_at = row.due.to_millis() + ms(arrival_delay);
-        check.complete_through = lag.map_or(BatchWatermark::Absent, |ms| {
-            BatchWatermark::Reported(check.received_at - TimeDelta::from_millis(ms))
-        });
-        check
-    })
+    (times, phases, extras).prop_map(
+        |((number, start_delay, duration, arrival_delay), phases, extras)| {
+            let (confirmation_index, outcome, lag, has_details) = extras;
+            let mut check =
+                stored_check(slot_due_us(number) + confirmation_index * 7, outcome, duration);
+            let row = &mut check.row;
+            row.confirmation_index = confirmation_index;
+            row.confirmation_id = if confirmation_index > 0 {
+                ConfirmationId::from_u128(5)
+            } else {
+                ConfirmationId::nil()
+            };
+            row.started = row.due + us(start_delay * 1_000);
+            row.ended = row.started + us(duration);
+            [row.resolve, row.connect, row.tls, row.processing, row.transfer] =
+                phases.map(|phase| phase.map(us));
+            row.details = has_details.then(|| vec![7; 300]);
+            row.certificate_expires_s = has_details.then_some(2_000_000_000);
+            check.received_at = row.due.to_millis() + ms(arrival_delay);
+            check.complete_through = lag.map_or(BatchWatermark::Absent, |ms| {
+                BatchWatermark::Reported(check.received_at - TimeDelta::from_millis(ms))
+            });
+            check
+        },
+    )
 }
 
 fn expand_all(day: &DaySegment) -> Vec<StoredCheck> {
@@ -156,7 +163,11 @@ fn duplicate_check_keeps_first_copy() {
 #[test]
 fn repeated_failures_keep_first_and_last_sample() {
     let mut day = DaySegment::default();
-    day.add((0..9).map(|number| stored_check(slot_due_us(number), if number < 2 { OK } else { FAIL }, 500)));
+    day.add(
+        (0..9).map(|number| {
+            stored_check(slot_due_us(number), if number < 2 { OK } else { FAIL }, 500)
+        }),
+    );
     let day = DaySegment::unpack(&day.pack()).expect("readable");
     let samples: Vec<_> = expand_all(&day).iter().map(|check| check.row.sample.is_some()).collect();
     assert_eq!(samples, [false, false, true, false, false, false, false, false, true]);
@@ -190,9 +201,14 @@ fn outage_packs_compactly_keeping_first_and_last_headers() {
 #[test]
 fn checks_after_failure_keep_exact_arrival_time() {
     let mut day = DaySegment::default();
-    day.add((0..40).map(|number| stored_check(slot_due_us(number), if number == 3 { FAIL } else { OK }, 500)));
+    day.add(
+        (0..40).map(|number| {
+            stored_check(slot_due_us(number), if number == 3 { FAIL } else { OK }, 500)
+        }),
+    );
     let checks = expand_all(&DaySegment::unpack(&day.pack()).expect("readable"));
-    let arrival_delay = |number: i64| checks[number as usize].received_at - ms(slot_due_us(number) / 1_000);
+    let arrival_delay =
+        |number: i64| checks[number as usize].received_at - ms(slot_due_us(number) / 1_000);
     assert_eq!(
         [arrival_delay(2), arrival_delay(3), arrival_delay(19), arrival_delay(20)],
         [ts(1_200), ts(1_234), ts(1_234), ts(1_200)]
@@ -229,16 +245,19 @@ fn typical_check_packs_into_under_seven_bytes() {
     let segment = day.pack().len();
     let summary = DaySummary::from_segment(&day).pack().len();
     let bytes_per_check = (segment + summary) as f64 / 2_880.0;
-    assert!(bytes_per_check < 7.0, "{segment} and {summary} bytes, {bytes_per_check:.2} for a check");
+    assert!(
+        bytes_per_check < 7.0,
+        "{segment} and {summary} bytes, {bytes_per_check:.2} for a check"
+    );
 }
 
 #[test]
 fn summary_matches_counts_and_durations_of_segment() {
     let mut day = DaySegment::default();
     // Each six-hour period has 720 slots. Every check in the second period fails.
-    day.add(
-        (0..1_440).map(|number| stored_check(slot_due_us(number), if number < 720 { OK } else { FAIL }, 50_000)),
-    );
+    day.add((0..1_440).map(|number| {
+        stored_check(slot_due_us(number), if number < 720 { OK } else { FAIL }, 50_000)
+    }));
     let summary = DaySummary::unpack(&DaySummary::from_segment(&day).pack()).expect("readable");
     assert_eq!(summary, DaySummary::from_segment(&day));
     let counts = summary.quarters.each_ref().map(|quarter| (quarter.ok, quarter.failed));
@@ -254,7 +273,11 @@ fn summary_matches_counts_and_durations_of_segment() {
     let points = chart.into_points();
     let states = points.iter().map(|point| point.state).collect::<Vec<_>>();
     assert_eq!(states[..3], [PointState::Up, PointState::Down, PointState::Unknown]);
-    assert!(is_within_rounding(points[0].p95.map(Micros::as_micros), Some(50_000)), "{:?}", points[0]);
+    assert!(
+        is_within_rounding(points[0].p95.map(Micros::as_micros), Some(50_000)),
+        "{:?}",
+        points[0]
+    );
     assert!(is_within_rounding(points[0].phases[3].map(Micros::as_micros), Some(50_000)));
     assert_eq!((points[1].p95, points[1].failed), (None, 720));
 }
@@ -265,7 +288,12 @@ fn chart_buckets_checks_by_due_time() {
     for (due_us, outcome) in
         [(0, OK), (30_000_000, FAIL), (60_000_000, OK), (200_000_000, OK), (-1, OK)]
     {
-        chart.add_check(ts_us(due_us), outcome, DurationBucket::from_micros(Some(us(100))), [DurationBucket::NONE; 5]);
+        chart.add_check(
+            ts_us(due_us),
+            outcome,
+            DurationBucket::from_micros(Some(us(100))),
+            [DurationBucket::NONE; 5],
+        );
     }
     let points = chart.into_points();
     let actual: Vec<_> =
@@ -277,7 +305,8 @@ fn chart_buckets_checks_by_due_time() {
 #[test]
 fn consecutive_equal_states_merge_into_one_span() {
     let outcomes = [(0, OK), (1, OK), (2, FAIL), (3, FAIL), (4, OK), (14, OK)];
-    let checks = outcomes.map(|(number, outcome)| stored_check(slot_due_us(number), outcome, 500)).into();
+    let checks =
+        outcomes.map(|(number, outcome)| stored_check(slot_due_us(number), outcome, 500)).into();
     let due_at = |number: i64| slot_due_us(number) / 1_000;
     let spans = build_state_spans(checks, ms(90_000), (ts(due_at(0)), ts(due_at(15))));
     let actual: Vec<_> = spans
@@ -318,8 +347,10 @@ proptest! {
 
 #[test]
 fn slowdown_ratio_detects_single_slow_region() {
-    let durations = |ms: [i64; 5]| ms.map(|ms| (ms > 0).then_some(Micros::from_millis(ms))).to_vec();
-    let regions = [durations([300, 300, 300, 300, 0]), durations([45, 45, 195, 195, 0]), durations([0; 5])];
+    let durations =
+        |ms: [i64; 5]| ms.map(|ms| (ms > 0).then_some(Micros::from_millis(ms))).to_vec();
+    let regions =
+        [durations([300, 300, 300, 300, 0]), durations([45, 45, 195, 195, 0]), durations([0; 5])];
     let ratios = hyperverge_control_core::series::max_slowdown_ratios(&regions);
     assert_eq!(ratios, [Some(1.0), Some(1.0), Some(4.0), Some(4.0), None]);
 }

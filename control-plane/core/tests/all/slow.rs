@@ -5,10 +5,10 @@
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
-    CheckReport, MonitorRegion, LatestCheck, RegionAssignment, Scope, SlotReport, Verdict,
+    CheckReport, LatestCheck, MonitorRegion, RegionAssignment, Scope, SlotReport, Verdict,
 };
 use hyperverge_control_core::evaluation::{
-    MonitorSnapshot, MonitorState, RegionReports, MonitorWithRegions, evaluate,
+    MonitorSnapshot, MonitorState, MonitorWithRegions, RegionReports, evaluate,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::incident::{Change, EventKind};
@@ -31,7 +31,15 @@ fn assigned_region((number, region): (u128, &str)) -> MonitorRegion {
     let region = region.to_owned();
     let region_id = Some(RegionId::from_u128(number));
     let held = Some(assignment);
-    MonitorRegion { region, region_id, assignment: held, row: None, mismatch: None, vote_exclusion: None, failure_rate: None }
+    MonitorRegion {
+        region,
+        region_id,
+        assignment: held,
+        row: None,
+        mismatch: None,
+        vote_exclusion: None,
+        failure_rate: None,
+    }
 }
 
 fn snapshot(recover_after: u32) -> MonitorSnapshot {
@@ -111,7 +119,10 @@ fn run_rounds(recover_after: u32, rounds: &str) -> Vec<Change> {
             let reports = RegionReports {
                 region_id: region.region_id.unwrap(),
                 reports: vec![check_report(symbol, slot, now)],
-                previous_check: Some(LatestCheck { slot: slot - 1, started_at: ts(now - INTERVAL_MS) }),
+                previous_check: Some(LatestCheck {
+                    slot: slot - 1,
+                    started_at: ts(now - INTERVAL_MS),
+                }),
                 failing_agent: None,
             };
 
@@ -172,7 +183,9 @@ fn recovery_summary_reports_outage_cause_not_slowness() {
     let recoveries =
         ["sss sss sss", "sss ... ...", "s.. s.. ...", "sxx sxx sxx ..s ...", "..x ..s"];
     for (failure, cause) in [('x', "connection refused"), ('l', "takes 9 s")] {
-        for (recovery, recover_after) in recoveries.iter().flat_map(|recovery| [(recovery, 2), (recovery, 4)]) {
+        for (recovery, recover_after) in
+            recoveries.iter().flat_map(|recovery| [(recovery, 2), (recovery, 4)])
+        {
             let rounds = format!("xxx xxx xxx xxx xxx {recovery} ... ... ... ...");
             let changes = run_rounds(recover_after, &rounds.replace('x', &failure.to_string()));
             let summary = &filter_by_kind(&changes, EventKind::Resolved)[0].summary;

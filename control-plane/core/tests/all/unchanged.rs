@@ -5,7 +5,8 @@
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::evaluation::{
-    MonitorSnapshot, MonitorState, RecheckAvailability, MonitorWithRegions, evaluate, unchanged_until,
+    MonitorSnapshot, MonitorState, MonitorWithRegions, RecheckAvailability, evaluate,
+    unchanged_until,
 };
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::Timestamp;
@@ -62,18 +63,25 @@ fn unchanged_for_secs(mut snapshot: MonitorSnapshot, rechecks: RecheckAvailabili
 #[test]
 fn ongoing_outage_skips_evaluation_until_recheck_or_timeout() {
     let modes = [RecheckAvailability::RateLimited, RecheckAvailability::Available];
-    assert_eq!(modes.map(|mode| unchanged_for_secs(snapshot("down", NOW - ms(5_000)), mode)), [Some(600), Some(8)]);
+    assert_eq!(
+        modes.map(|mode| unchanged_for_secs(snapshot("down", NOW - ms(5_000)), mode)),
+        [Some(600), Some(8)]
+    );
 }
 
 #[test]
 fn outage_is_evaluated_before_results_go_stale() {
-    let skip_for_age = |age| unchanged_for_secs(snapshot("down", NOW - ms(age)), RecheckAvailability::RateLimited);
+    let skip_for_age =
+        |age| unchanged_for_secs(snapshot("down", NOW - ms(age)), RecheckAvailability::RateLimited);
     assert_eq!([35_000, 75_000, 85_000].map(skip_for_age), [Some(25), Some(8), None]);
 }
 
 #[test]
 fn first_failure_defers_evaluation_until_next_result() {
-    assert_eq!(unchanged_for_secs(snapshot("up", NOW - ms(5_000)), RecheckAvailability::Available), Some(60));
+    assert_eq!(
+        unchanged_for_secs(snapshot("up", NOW - ms(5_000)), RecheckAvailability::Available),
+        Some(60)
+    );
 }
 
 #[test]

@@ -107,11 +107,17 @@ fn maintenance_does_not_mask_other_monitors() {
     let in_maintenance = timeline_with_maintenance(&[(0, up), (20, down), (50, up)], 10..60);
     let failing = timeline_with_maintenance(&[(0, up), (40, down), (70, up)], 0..0);
     let expected = TimeSpent { up: ms(70), down: ms(30), ..TimeSpent::default() };
-    assert_eq!(Timeline::merge_worst([&in_maintenance, &failing]).time_spent(ts(0)..ts(100)), expected);
+    assert_eq!(
+        Timeline::merge_worst([&in_maintenance, &failing]).time_spent(ts(0)..ts(100)),
+        expected
+    );
 }
 
 #[test]
 fn maintenance_before_first_check_is_ignored() {
     let expected = TimeSpent { up: ms(40), maintenance: ms(10), ..TimeSpent::default() };
-    assert_eq!(timeline_with_maintenance(&[(50, State::Up)], 10..60).time_spent(ts(0)..ts(100)), expected);
+    assert_eq!(
+        timeline_with_maintenance(&[(50, State::Up)], 10..60).time_spent(ts(0)..ts(100)),
+        expected
+    );
 }

@@ -4,7 +4,8 @@ use crate::units::ms;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::{
-    Agent, MAX_SUDDEN_FAILURE_AGE, TrustInput, AgentObservation, MIN_DISTRUST, TrustPlan, ObservedTarget, plan_trust,
+    Agent, AgentObservation, MAX_SUDDEN_FAILURE_AGE, MIN_DISTRUST, ObservedTarget, TrustInput,
+    TrustPlan, plan_trust,
 };
 use std::collections::BTreeSet;
 
@@ -41,16 +42,31 @@ fn fleet_input(fails: impl Fn(usize, usize) -> bool) -> TrustInput {
 
 /// Marks the target as failing since `since`, with the latest check at `observed_at`.
 fn set_failing(observation: &mut AgentObservation, since: Timestamp, observed_at: Timestamp) {
-    *observation = AgentObservation { agent: observation.agent.clone(), failing_since: Some(since), healthy_since: None, observed_at };
+    *observation = AgentObservation {
+        agent: observation.agent.clone(),
+        failing_since: Some(since),
+        healthy_since: None,
+        observed_at,
+    };
 }
 
 /// Marks the target as healthy since `since`, with the latest check at `observed_at`.
 fn set_healthy(observation: &mut AgentObservation, since: Timestamp, observed_at: Timestamp) {
-    *observation = AgentObservation { agent: observation.agent.clone(), failing_since: None, healthy_since: Some(since), observed_at };
+    *observation = AgentObservation {
+        agent: observation.agent.clone(),
+        failing_since: None,
+        healthy_since: Some(since),
+        observed_at,
+    };
 }
 
 fn trusted_agent(id: &str, region: &str) -> Agent {
-    Agent { id: id.to_owned(), region_id: region.to_owned(), distrusted_at: None, has_assignments: true }
+    Agent {
+        id: id.to_owned(),
+        region_id: region.to_owned(),
+        distrusted_at: None,
+        has_assignments: true,
+    }
 }
 
 #[test]
@@ -59,7 +75,10 @@ fn contradicted_agent_is_distrusted_immediately() {
     let plan = plan_trust(&fleet_input(|agent, site| agent == 0 && site < 3), NOW);
     assert_eq!(plan.to_distrust, ["a"]);
     assert_eq!(plan.incidents_to_open[0].subject, SubjectKind::Agent);
-    assert_eq!((plan.incidents_to_open[0].contradicted, plan.incidents_to_open[0].compared), (3, 10));
+    assert_eq!(
+        (plan.incidents_to_open[0].contradicted, plan.incidents_to_open[0].compared),
+        (3, 10)
+    );
     assert_eq!(plan.incidents_to_open[0].since, Some(NOW - ms(8_000)));
 }
 
@@ -87,10 +106,10 @@ fn stale_peer_observations_do_not_cause_distrust() {
     for (site, target) in outage.targets.iter_mut().enumerate() {
         for (agent, observation) in target.observations.iter_mut().enumerate() {
             if site % 3 == agent {
-set_failing(observation, NOW - ms(1_000), NOW - ms(1_000))
-} else {
-set_healthy(observation, NOW - ms(90_000), NOW - ms(40_000))
-}
+                set_failing(observation, NOW - ms(1_000), NOW - ms(1_000))
+            } else {
+                set_healthy(observation, NOW - ms(90_000), NOW - ms(40_000))
+            }
         }
     }
     assert!(plan_trust(&outage, NOW).is_empty());
@@ -103,10 +122,10 @@ fn only_peer_checks_after_failure_can_contradict() {
     for (site, target) in outage.targets.iter_mut().enumerate() {
         for (agent, observation) in target.observations.iter_mut().enumerate() {
             if agent == 0 && site < 3 {
-set_failing(observation, NOW - ms(10_000), NOW - ms(10_000))
-} else {
-set_healthy(observation, NOW - ms(90_000), NOW - ms(30_000))
-}
+                set_failing(observation, NOW - ms(10_000), NOW - ms(10_000))
+            } else {
+                set_healthy(observation, NOW - ms(90_000), NOW - ms(30_000))
+            }
         }
     }
     assert!(plan_trust(&outage, NOW).is_empty());
@@ -120,7 +139,9 @@ set_healthy(observation, NOW - ms(90_000), NOW - ms(30_000))
     // One peer isn't enough, because agent `c` could still fail and complete the quorum of two.
     assert!(plan_trust(&one_peer, NOW).is_empty());
     let mut both_peers = one_peer.clone();
-    both_peers.targets[..3].iter_mut().for_each(|target| target.observations[2].observed_at = NOW - ms(8_000));
+    both_peers.targets[..3]
+        .iter_mut()
+        .for_each(|target| target.observations[2].observed_at = NOW - ms(8_000));
     assert_eq!(plan_trust(&both_peers, NOW).to_distrust, ["a"]);
 
     // The wait for the remaining peer has a timeout, and is skipped with a quorum of one.
@@ -177,7 +198,8 @@ fn one_healthy_region_cannot_override_failing_quorum() {
 
     // If agent `a` was failing much earlier, its failures no longer corroborate those of `b`.
     for target in &mut outage.targets {
-        target.observations[0].failing_since = Some(target.observations[1].observed_at - target.peer_wait - ms(1));
+        target.observations[0].failing_since =
+            Some(target.observations[1].observed_at - target.peer_wait - ms(1));
     }
     assert_eq!(plan_trust(&outage, NOW).to_distrust, ["b"]);
 }
@@ -188,7 +210,10 @@ fn agents_that_reach_quorum_stay_trusted() {
     for agent in ["d", "e"] {
         two_of_five.agents.push(trusted_agent(agent, agent));
         for target in &mut two_of_five.targets {
-            target.observations.push(AgentObservation { agent: agent.to_owned(), ..target.observations[2].clone() });
+            target.observations.push(AgentObservation {
+                agent: agent.to_owned(),
+                ..target.observations[2].clone()
+            });
         }
     }
     assert!(plan_trust(&two_of_five, NOW).is_empty());
@@ -285,7 +310,10 @@ fn single_domain_hosts_in_distinct_networks_are_unrelated() {
         plan_trust(&input, NOW)
     };
     let distinct_networks = plan_single_domain(|index| Some(format!("192.0.{index}.0/24")));
-    assert_eq!((&distinct_networks.to_distrust, distinct_networks.incidents_to_open[0].unrelated), (&vec!["a".to_owned()], 10));
+    assert_eq!(
+        (&distinct_networks.to_distrust, distinct_networks.incidents_to_open[0].unrelated),
+        (&vec!["a".to_owned()], 10)
+    );
     assert!(plan_single_domain(|_| Some("192.0.2.0/24".to_owned())).is_empty(), "one network");
     assert!(plan_single_domain(|_| None).is_empty(), "nobody knows where they are");
 }
@@ -351,7 +379,9 @@ fn agents_failing_together_open_one_region_incident() {
     input.targets.extend(second_agent_targets);
     input.agents.push(trusted_agent("a2", "region-a"));
 
-    let subjects = |plan: TrustPlan| plan.incidents_to_open.iter().map(|fault| fault.subject).collect::<Vec<_>>();
+    let subjects = |plan: TrustPlan| {
+        plan.incidents_to_open.iter().map(|fault| fault.subject).collect::<Vec<_>>()
+    };
     let simultaneous = plan_trust(&input, NOW);
     assert_eq!(simultaneous.to_distrust, ["a", "a2"]);
     assert_eq!(subjects(simultaneous), [SubjectKind::Region]);
@@ -359,6 +389,9 @@ fn agents_failing_together_open_one_region_incident() {
     input.agents[0].distrusted_at = Some(NOW - ms(5_000));
     input.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
     let staggered = plan_trust(&input, NOW);
-    assert!(staggered.incidents_to_resolve.is_empty(), "what is told of an agent stays the agent's");
+    assert!(
+        staggered.incidents_to_resolve.is_empty(),
+        "what is told of an agent stays the agent's"
+    );
     assert_eq!(subjects(staggered), [SubjectKind::Agent]);
 }

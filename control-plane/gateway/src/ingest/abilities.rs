@@ -29,10 +29,20 @@ pub(super) struct AbilityChanges {
 
 impl AbilityChanges {
     pub(super) fn new(assignments: &[AgentAssignment]) -> Self {
-        let key = |assignment: &AgentAssignment| (assignment.assigned.monitor_id, assignment.assigned.revision);
-        let unproven = assignments.iter().filter_map(|assignment| Some((key(assignment), assignment.has_rejected?)));
-        let rejections = assignments.iter().filter_map(|assignment| Some((key(assignment), assignment.is_rejection_current?)));
-        Self { unproven: unproven.collect(), stored_rejections: rejections.collect(), ..Self::default() }
+        let key = |assignment: &AgentAssignment| {
+            (assignment.assigned.monitor_id, assignment.assigned.revision)
+        };
+        let unproven = assignments
+            .iter()
+            .filter_map(|assignment| Some((key(assignment), assignment.has_rejected?)));
+        let rejections = assignments
+            .iter()
+            .filter_map(|assignment| Some((key(assignment), assignment.is_rejection_current?)));
+        Self {
+            unproven: unproven.collect(),
+            stored_rejections: rejections.collect(),
+            ..Self::default()
+        }
     }
 
     pub(super) fn record_check(&mut self, key: (MonitorId, i64), check: &CheckReport) {
@@ -52,7 +62,10 @@ impl AbilityChanges {
         match can_run {
             Some(true) => {
                 let first_started_at = self.first_checks.entry(key).or_default();
-                *first_started_at = Some(first_started_at.map_or(check.started_at, |earliest| earliest.min(check.started_at)));
+                *first_started_at = Some(
+                    first_started_at
+                        .map_or(check.started_at, |earliest| earliest.min(check.started_at)),
+                );
             }
             Some(false) if !has_rejected => {
                 self.first_checks.entry(key).or_default();

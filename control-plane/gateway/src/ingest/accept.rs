@@ -7,7 +7,9 @@ use super::verify::VerifiedBatch;
 use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::ids::{BootId, ConfirmationId};
 use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
-use hyperverge_control_core::results::{ConfirmationOrder, NewMissedRange, NewResult, RowValidator};
+use hyperverge_control_core::results::{
+    ConfirmationOrder, NewMissedRange, NewResult, RowValidator,
+};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, AgentAssignment};
 use hyperverge_control_store::{StoreError, Tx, confirmations, votes};
@@ -46,7 +48,9 @@ pub(super) async fn validate_rows(
             Ok(valid) => {
                 if let Some(SlotReport::Check(check)) = &valid.report {
                     abilities.record_check((valid.row.monitor_id, valid.row.revision), check);
-                    if dated_row.is_some() || now - valid.row.ended.to_millis() > LATE_RESULT_THRESHOLD {
+                    if dated_row.is_some()
+                        || now - valid.row.ended.to_millis() > LATE_RESULT_THRESHOLD
+                    {
                         reports.invalidate_history(source, valid.row.monitor_id, check.started_at);
                     }
                 }
@@ -66,7 +70,9 @@ pub(super) async fn validate_rows(
     for range in batch.missed.iter().filter(|_| reference_boot.is_none()) {
         match validator.validate_missed(range) {
             Ok(valid) => {
-                if let Some(due_at) = valid.due_at.filter(|due_at| now - *due_at > LATE_RESULT_THRESHOLD) {
+                if let Some(due_at) =
+                    valid.due_at.filter(|due_at| now - *due_at > LATE_RESULT_THRESHOLD)
+                {
                     reports.invalidate_history(source, valid.range.monitor_id, due_at);
                 }
                 reports.add(source, valid.range.monitor_id, valid.range.revision, valid.report);
@@ -88,7 +94,8 @@ pub(super) async fn validate_rows(
 
     let agent = (source.region_id, source.agent_id.as_str());
     votes::record_eligibility(tx, source.organisation_id, agent, &abilities.first_checks).await?;
-    assignments::record_rejections(tx, source.organisation_id, agent, &abilities.rejection_changes).await?;
+    assignments::record_rejections(tx, source.organisation_id, agent, &abilities.rejection_changes)
+        .await?;
     Ok(accepted)
 }
 
@@ -99,8 +106,9 @@ async fn load_confirmation_orders(
 ) -> Result<BTreeMap<ConfirmationId, ConfirmationOrder>, StoreError> {
     let source = &verified.source;
     let confirmation_rows = verified.batch.rows.iter().filter(|row| !row.burst_id.is_empty());
-    let ids: BTreeSet<ConfirmationId> =
-        confirmation_rows.filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok()).collect();
+    let ids: BTreeSet<ConfirmationId> = confirmation_rows
+        .filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok())
+        .collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }

@@ -2,7 +2,7 @@
 
 use super::reports::PendingReports;
 use super::verify::VerifiedBatch;
-use super::{IngestResult, BatchOutcome, IngestRejection, write};
+use super::{BatchOutcome, IngestRejection, IngestResult, write};
 use crate::quarantine::quarantine;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents::{self, AgentState, Batch, LockedLane};
@@ -44,8 +44,9 @@ pub(super) async fn store_batches(
     while !remaining.is_empty() {
         let mut agent_ids = BTreeSet::new();
         let current_pass: Vec<_>;
-        (current_pass, remaining) =
-            remaining.into_iter().partition(|(_, batch)| agent_ids.insert(batch.source.agent_id.clone()));
+        (current_pass, remaining) = remaining
+            .into_iter()
+            .partition(|(_, batch)| agent_ids.insert(batch.source.agent_id.clone()));
 
         let lanes = agents::lock_lanes(tx, Vec::from_iter(agent_ids)).await?;
         let mut indices = Vec::new();
@@ -75,8 +76,10 @@ async fn check_sequence(
     verified: &VerifiedBatch,
     lane: Option<&LockedLane>,
 ) -> Result<Option<CommitOutcome>, StoreError> {
-    let Some(lane) = lane.filter(|lane| lane.organisation_id == verified.source.organisation_id) else {
-        let rejection = IngestRejection::new(RefusalCode::NotEnrolled, "this agent is not enrolled");
+    let Some(lane) = lane.filter(|lane| lane.organisation_id == verified.source.organisation_id)
+    else {
+        let rejection =
+            IngestRejection::new(RefusalCode::NotEnrolled, "this agent is not enrolled");
         return Ok(Some(CommitOutcome::Rejected(rejection.into_fatal())));
     };
     if let Some(rejection) = rejection_for_state(lane.state) {
@@ -86,7 +89,9 @@ async fn check_sequence(
     // Reject batches from a superseded session. The newer session has already been told the next
     // batch numbers, and an agent that lost its spool would use them for different batches.
     if lane.session_id != verified.source.session_id {
-        return Ok(Some(CommitOutcome::Rejected(IngestRejection::busy("the agent has a newer session"))));
+        return Ok(Some(CommitOutcome::Rejected(IngestRejection::busy(
+            "the agent has a newer session",
+        ))));
     }
 
     let number = verified.db_number();
@@ -112,7 +117,10 @@ fn rejection_for_state(state: AgentState) -> Option<IngestRejection> {
 }
 
 /// Handles a batch whose number is already stored, quarantining the agent if the content differs.
-async fn handle_duplicate(tx: &mut Tx, verified: &VerifiedBatch) -> Result<CommitOutcome, StoreError> {
+async fn handle_duplicate(
+    tx: &mut Tx,
+    verified: &VerifiedBatch,
+) -> Result<CommitOutcome, StoreError> {
     let source = &verified.source;
     let lane = verified.db_lane();
     let organisation_id = source.organisation_id;

@@ -5,12 +5,12 @@
 use super::commit::{self, CommitOutcome};
 use super::lanes::LaneQueues;
 use super::reports::PendingReports;
-use super::{IngestResult, IngestRejection, PendingBatch};
+use super::{IngestRejection, IngestResult, PendingBatch};
 use crate::limits::MAX_INGEST_ATTEMPTS;
 use hyperverge_control_base::clock;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::evaluation::confirm::ConfirmationStats;
-use hyperverge_control_services::metrics::labels::{self, RetrySource, IngestOutcome};
+use hyperverge_control_services::metrics::labels::{self, IngestOutcome, RetrySource};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_services::spans::StoredChecks;
 use hyperverge_control_store::StoreError;
@@ -61,7 +61,9 @@ async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
     // Sort so that all replicas write rows in the same order, which makes deadlocks rare. The sort
     // is stable, so each lane's batches stay in order.
     group.sort_by(|a, b| {
-        let key = |pending: &PendingBatch| (pending.verified.source.organisation_id, pending.verified.db_lane());
+        let key = |pending: &PendingBatch| {
+            (pending.verified.source.organisation_id, pending.verified.db_lane())
+        };
         let by_agent = a.verified.source.agent_id.cmp(&b.verified.source.agent_id);
         by_agent.then_with(|| key(a).cmp(&key(b)))
     });
@@ -97,7 +99,10 @@ enum CommitError {
     Transaction(#[source] StoreError),
 }
 
-async fn commit_with_retry(shared: &Shared, group: &[PendingBatch]) -> Result<Vec<IngestResult>, CommitError> {
+async fn commit_with_retry(
+    shared: &Shared,
+    group: &[PendingBatch],
+) -> Result<Vec<IngestResult>, CommitError> {
     let mut attempts = 1;
     loop {
         match try_commit(shared, group).await {
@@ -118,7 +123,10 @@ async fn commit_with_retry(shared: &Shared, group: &[PendingBatch]) -> Result<Ve
     }
 }
 
-async fn try_commit(shared: &Shared, group: &[PendingBatch]) -> Result<Vec<IngestResult>, CommitError> {
+async fn try_commit(
+    shared: &Shared,
+    group: &[PendingBatch],
+) -> Result<Vec<IngestResult>, CommitError> {
     let started = clock::monotonic();
     let mut tx = shared.store.begin().await.map_err(CommitError::Begin)?;
     let transaction = async {
@@ -130,14 +138,16 @@ async fn try_commit(shared: &Shared, group: &[PendingBatch]) -> Result<Vec<Inges
 
         let group_wait_ms = shared.settings().correlator.group_wait();
         let mut checks = std::mem::take(&mut reports.stored_checks);
-        let (summary, confirmation_stats) = reports.evaluate_monitors(&mut tx, group_wait_ms, now).await?;
+        let (summary, confirmation_stats) =
+            reports.evaluate_monitors(&mut tx, group_wait_ms, now).await?;
         checks.link_events(&mut tx, &summary.events).await?;
 
         tx.commit().await?;
         checks.export(shared.spans.get(), started.elapsed());
         Ok((outcomes, summary, confirmation_stats))
     };
-    let (outcomes, summary, confirmation_stats) = transaction.await.map_err(CommitError::Transaction)?;
+    let (outcomes, summary, confirmation_stats) =
+        transaction.await.map_err(CommitError::Transaction)?;
 
     shared.metrics.ingest_commit_duration_seconds.observe(started.elapsed().as_secs_f64());
     record_metrics(shared, group, &outcomes);

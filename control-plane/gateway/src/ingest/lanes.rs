@@ -2,8 +2,8 @@
 
 use super::PendingBatch;
 use crate::limits::{
-    BACKLOG_ROWS_PER_COMMIT, FAILURE_ROW_WEIGHT, MIN_GROUP_ROWS, MAX_GROUP_BATCHES,
-    MAX_GROUP_ROWS, INGEST_QUEUE_CAPACITY, SLOW_COMMIT_THRESHOLD,
+    BACKLOG_ROWS_PER_COMMIT, FAILURE_ROW_WEIGHT, INGEST_QUEUE_CAPACITY, MAX_GROUP_BATCHES,
+    MAX_GROUP_ROWS, MIN_GROUP_ROWS, SLOW_COMMIT_THRESHOLD,
 };
 use hyperverge_protocol::wire::{Lane, Outcome};
 use std::collections::VecDeque;
@@ -29,8 +29,11 @@ impl LaneQueues {
     /// weights aren't enough, since successes cost as much as failures while monitors are
     /// recovering.
     pub(super) fn record_commit_duration(&mut self, elapsed: Duration) {
-        let new_weight =
-            if elapsed > SLOW_COMMIT_THRESHOLD { self.max_weight / 2 } else { self.max_weight * 5 / 4 };
+        let new_weight = if elapsed > SLOW_COMMIT_THRESHOLD {
+            self.max_weight / 2
+        } else {
+            self.max_weight * 5 / 4
+        };
         self.max_weight = new_weight.clamp(MIN_GROUP_ROWS, MAX_GROUP_ROWS);
     }
 
@@ -66,7 +69,11 @@ impl LaneQueues {
     }
 }
 
-fn take_batches(lane: &mut VecDeque<PendingBatch>, max_rows: usize, max_weight: usize) -> Vec<PendingBatch> {
+fn take_batches(
+    lane: &mut VecDeque<PendingBatch>,
+    max_rows: usize,
+    max_weight: usize,
+) -> Vec<PendingBatch> {
     let mut batches = Vec::new();
     let mut rows = 0;
     let mut weight = 0;

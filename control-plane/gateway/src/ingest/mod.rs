@@ -171,7 +171,8 @@ impl IngestHandle {
     async fn enqueue_and_wait(&self, verified: VerifiedBatch) -> IngestResult {
         let lane = verified.lane;
         let number = verified.number;
-        let shutdown_error = || IngestRejection::busy("this control plane is stopping").for_batch(lane, number);
+        let shutdown_error =
+            || IngestRejection::busy("this control plane is stopping").for_batch(lane, number);
 
         let (response_tx, response_rx) = oneshot::channel();
         self.shared.metrics.ingest_queue_batches.inc();

@@ -26,18 +26,25 @@ pub(super) async fn lock_and_apply_repeats(
     }
 
     for (region_id, region_reports) in by_region {
-        let ids: Vec<MonitorId> =
-            region_reports.keys().map(|(id, _)| *id).filter(|id| ongoing.contains_key(id)).collect();
+        let ids: Vec<MonitorId> = region_reports
+            .keys()
+            .map(|(id, _)| *id)
+            .filter(|id| ongoing.contains_key(id))
+            .collect();
         if ids.is_empty() {
             continue;
         }
 
-        let mut stored_rows = states::load_states_in_region(tx, organisation_id, region_id, ids).await?;
+        let mut stored_rows =
+            states::load_states_in_region(tx, organisation_id, region_id, ids).await?;
         for (&(monitor_id, revision), reports) in region_reports {
             let Some(outage) = ongoing.remove(&monitor_id) else { continue };
-            if let Some(update) =
-                outage.apply_repeated_reports((region_id, revision), stored_rows.get(&monitor_id), reports, now)
-            {
+            if let Some(update) = outage.apply_repeated_reports(
+                (region_id, revision),
+                stored_rows.get(&monitor_id),
+                reports,
+                now,
+            ) {
                 let key = RegionStateKey { monitor_id, region_id };
                 let row_change = stored_rows.remove(&monitor_id).zip(update.row);
                 rows.extend(row_change.map(|(before, after)| (key, before, after)));

@@ -19,9 +19,13 @@ pub(super) async fn redact_rows<'a>(
         return Ok(Cow::from(rows));
     }
 
-    let mut truncates_before_redacting = rows.iter().any(|row| redact_cut_message(&row.message).is_some());
-    if truncates_before_redacting && let Some(agent) = agents::find(tx, &verified.source.agent_id).await? {
-        truncates_before_redacting = !agent.capabilities.iter().any(|capability| capability == REDACTION_CAPABILITY);
+    let mut truncates_before_redacting =
+        rows.iter().any(|row| redact_cut_message(&row.message).is_some());
+    if truncates_before_redacting
+        && let Some(agent) = agents::find(tx, &verified.source.agent_id).await?
+    {
+        truncates_before_redacting =
+            !agent.capabilities.iter().any(|capability| capability == REDACTION_CAPABILITY);
     }
 
     let mut rows = rows.clone();

@@ -6,7 +6,9 @@
 
 use super::{Source, ongoing_outages};
 use hyperverge_control_core::correlation::{CheckReport, LatestCheck, SlotReport};
-use hyperverge_control_core::evaluation::{OutdatedHistory, RegionReports, MonitorWithRegions, evaluate};
+use hyperverge_control_core::evaluation::{
+    MonitorWithRegions, OutdatedHistory, RegionReports, evaluate,
+};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::confirm::{self, ConfirmationStats};
@@ -30,7 +32,8 @@ pub(super) struct PendingReports {
     /// Maps each monitor with a non-routine report to the last agent that sent such a report.
     non_routine: BTreeMap<RegionKey, BTreeMap<MonitorId, String>>,
     /// Results of confirmation checks, keyed by organisation ID, round ID and region ID.
-    confirmation_results: BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, RegionTally>>>,
+    confirmation_results:
+        BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, RegionTally>>>,
     /// The latest check stored before each monitor's first non-routine report.
     previous_checks: BTreeMap<RegionKey, BTreeMap<MonitorRevision, LatestCheck>>,
     /// Monitors already handled by `load_previous_checks`. A second lookup could return the very
@@ -78,9 +81,15 @@ impl PendingReports {
 
     /// Records that a report arrived late, so the monitor's history must be recalculated starting
     /// at `from`.
-    pub(super) fn invalidate_history(&mut self, source: &Source, monitor_id: MonitorId, from: Timestamp) {
+    pub(super) fn invalidate_history(
+        &mut self,
+        source: &Source,
+        monitor_id: MonitorId,
+        from: Timestamp,
+    ) {
         let monitors = self.outdated_history.entry(source.organisation_id).or_default();
-        let outdated = monitors.entry(monitor_id).or_insert(OutdatedHistory { from, is_late: true });
+        let outdated =
+            monitors.entry(monitor_id).or_insert(OutdatedHistory { from, is_late: true });
         outdated.from = outdated.from.min(from);
     }
 
@@ -94,25 +103,31 @@ impl PendingReports {
     ) -> Result<(), StoreError> {
         let region = (organisation_id, region_id);
         let Some(non_routine) = self.non_routine.get(&region) else { return Ok(()) };
-        let ids: Vec<MonitorId> =
-            non_routine.keys().filter(|id| self.looked_up.insert((region, **id))).copied().collect();
+        let ids: Vec<MonitorId> = non_routine
+            .keys()
+            .filter(|id| self.looked_up.insert((region, **id)))
+            .copied()
+            .collect();
         if ids.is_empty() {
             return Ok(());
         }
 
         // A revision that is already failing needs no lookup, because its region state includes the
         // latest check.
-        let failing = states::find_failing_in_region(tx, organisation_id, region_id, ids.clone()).await?;
+        let failing =
+            states::find_failing_in_region(tx, organisation_id, region_id, ids.clone()).await?;
         let region_reports = self.by_region.get(&region);
         let needs_lookup = |id: &MonitorId| {
-            let revisions =
-                region_reports.into_iter().flat_map(|reports| reports.range((*id, i64::MIN)..=(*id, i64::MAX)));
+            let revisions = region_reports
+                .into_iter()
+                .flat_map(|reports| reports.range((*id, i64::MIN)..=(*id, i64::MAX)));
             revisions.map(|(key, _)| key).any(|key| !failing.contains(key))
         };
 
         let ids: Vec<MonitorId> = ids.into_iter().filter(needs_lookup).collect();
         if !ids.is_empty() {
-            let latest_checks = results::load_latest_slots(tx, organisation_id, region_id, ids).await?;
+            let latest_checks =
+                results::load_latest_slots(tx, organisation_id, region_id, ids).await?;
             self.previous_checks.entry(region).or_default().extend(latest_checks);
         }
         Ok(())
@@ -128,8 +143,13 @@ impl PendingReports {
     ) -> Result<(EvaluationSummary, ConfirmationStats), StoreError> {
         let mut summary = EvaluationSummary::default();
         let mut confirmation_stats = ConfirmationStats::default();
-        let organisations: BTreeSet<OrganisationId> =
-            self.by_region.keys().map(|(id, _)| id).chain(self.outdated_history.keys()).copied().collect();
+        let organisations: BTreeSet<OrganisationId> = self
+            .by_region
+            .keys()
+            .map(|(id, _)| id)
+            .chain(self.outdated_history.keys())
+            .copied()
+            .collect();
 
         for organisation_id in organisations {
             let mut outdated = self.outdated_history.remove(&organisation_id).unwrap_or_default();
@@ -147,17 +167,18 @@ impl PendingReports {
                     }
                 }
                 summary.merge(
-                    evaluation::apply(tx, organisation_id, &mut monitors, group_wait, now)
-                        .await?,
+                    evaluation::apply(tx, organisation_id, &mut monitors, group_wait, now).await?,
                 );
             }
 
-            record::mark_outdated(tx, organisation_id, &outdated, record::MarkReason::Backlog, now).await?;
+            record::mark_outdated(tx, organisation_id, &outdated, record::MarkReason::Backlog, now)
+                .await?;
             if let Some(rounds) = self.confirmation_results.remove(&organisation_id) {
                 confirmation_stats.completed +=
                     confirmations::record_results(tx, organisation_id, &rounds, now).await?;
             }
-            confirmation_stats.add(confirm::request_checks(tx, organisation_id, &monitors, now).await?);
+            confirmation_stats
+                .add(confirm::request_checks(tx, organisation_id, &monitors, now).await?);
         }
 
         Ok((summary, confirmation_stats))
@@ -185,7 +206,9 @@ impl PendingReports {
                 .filter(|id| !non_routine.contains_key(id))
                 .collect();
             let routine_ids = routine_ids.into_iter().collect();
-            candidates.extend(states::find_unsteady(tx, organisation_id, *region_id, routine_ids, now).await?);
+            candidates.extend(
+                states::find_unsteady(tx, organisation_id, *region_id, routine_ids, now).await?,
+            );
             candidates.extend(non_routine.into_keys());
             by_region.push((*region_id, reports));
         }
@@ -193,8 +216,14 @@ impl PendingReports {
         if candidates.is_empty() {
             return Ok(Vec::new());
         }
-        ongoing_outages::lock_and_apply_repeats(tx, organisation_id, candidates.into_iter().collect(), by_region, now)
-            .await
+        ongoing_outages::lock_and_apply_repeats(
+            tx,
+            organisation_id,
+            candidates.into_iter().collect(),
+            by_region,
+            now,
+        )
+        .await
     }
 
     /// Removes and returns each region's reports for the monitor's current revision.
@@ -213,7 +242,9 @@ impl PendingReports {
                 region_id,
                 reports: self.by_region.get_mut(&region)?.remove(&key)?,
                 previous_check: previous_checks.and_then(|checks| checks.get(&key)).copied(),
-                failing_agent: non_routine.and_then(|agents| agents.get(&monitor.monitor_id)).cloned(),
+                failing_agent: non_routine
+                    .and_then(|agents| agents.get(&monitor.monitor_id))
+                    .cloned(),
             })
         });
         reports.collect()

@@ -25,7 +25,10 @@ pub(super) struct VerifiedBatch {
 }
 
 impl VerifiedBatch {
-    pub(super) fn from_envelope(source: &Source, envelope: &Envelope) -> Result<Self, IngestRejection> {
+    pub(super) fn from_envelope(
+        source: &Source,
+        envelope: &Envelope,
+    ) -> Result<Self, IngestRejection> {
         if envelope.payload.len() > MAX_PAYLOAD_BYTES {
             let message = format!("payload must be at most {MAX_PAYLOAD_BYTES} bytes");
             return Err(IngestRejection::new(RefusalCode::TooLarge, message));
@@ -50,8 +53,12 @@ impl VerifiedBatch {
             return Err(malformed_batch("number must be 1 or more"));
         }
         if batch.rows.len() > MAX_BATCH_ROWS || batch.missed.len() > MAX_MISSED_RANGES {
-            let message = format!("rows must be at most {MAX_BATCH_ROWS}, missed at most {MAX_MISSED_RANGES}");
-            return Err(IngestRejection::new(RefusalCode::TooLarge, message).for_batch(lane, number));
+            let message = format!(
+                "rows must be at most {MAX_BATCH_ROWS}, missed at most {MAX_MISSED_RANGES}"
+            );
+            return Err(
+                IngestRejection::new(RefusalCode::TooLarge, message).for_batch(lane, number)
+            );
         }
 
         let payload_hash = Sha256::digest(payload).into();

@@ -16,7 +16,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 /// A batch, paired with the set version in which its agent's assignments last changed.
 type NewBatch<'a> = (&'a VerifiedBatch, Option<i64>);
 /// Assignments keyed by organisation and region ID, and then by agent ID.
-type AssignmentsByRegion = BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<AgentAssignment>>>;
+type AssignmentsByRegion =
+    BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<AgentAssignment>>>;
 
 /// Inserts the batches and returns the record stored for each. The caller must have locked their
 /// lanes.
@@ -36,7 +37,9 @@ pub(super) async fn insert_batches(
     for &(verified, content_version) in new_batches {
         let source = &verified.source;
         let region_assignments = by_region.get_mut(&(source.organisation_id, source.region_id));
-        let agent_assignments = region_assignments.and_then(|by_agent| by_agent.remove(&source.agent_id)).unwrap_or_default();
+        let agent_assignments = region_assignments
+            .and_then(|by_agent| by_agent.remove(&source.agent_id))
+            .unwrap_or_default();
         let rows = validate_rows(tx, verified, agent_assignments, reports, now).await?;
 
         // A rejected row leaves a gap, so its batch can't mark the agent's results as complete.
@@ -56,12 +59,15 @@ pub(super) async fn insert_batches(
     for (organisation_id, region_id) in by_region.into_keys() {
         reports.load_previous_checks(tx, organisation_id, region_id).await?;
     }
-    let rows: Vec<_> = accepted.iter().map(|(origin, batch)| (origin, batch.rows.as_slice())).collect();
+    let rows: Vec<_> =
+        accepted.iter().map(|(origin, batch)| (origin, batch.rows.as_slice())).collect();
     let counts = results::insert_all(tx, &rows).await?;
 
     let mut records = Vec::new();
     let mut watermarks = Vec::new();
-    for (((verified, _), (origin, accepted)), stored) in new_batches.iter().zip(accepted).zip(counts) {
+    for (((verified, _), (origin, accepted)), stored) in
+        new_batches.iter().zip(accepted).zip(counts)
+    {
         results::insert_missed(tx, &origin, &accepted.missed).await?;
         certificates::track_expiring(tx, origin.organisation_id, &accepted.rows, now).await?;
         let record = Batch {
@@ -95,8 +101,12 @@ fn complete_through(verified: &VerifiedBatch, content_version: Option<i64>) -> O
         .map(Timestamp::from_millis)
 }
 
-async fn load_assignments(tx: &mut Tx, new_batches: &[NewBatch<'_>]) -> Result<AssignmentsByRegion, StoreError> {
-    let mut monitor_ids: BTreeMap<(OrganisationId, RegionId), BTreeSet<MonitorId>> = BTreeMap::new();
+async fn load_assignments(
+    tx: &mut Tx,
+    new_batches: &[NewBatch<'_>],
+) -> Result<AssignmentsByRegion, StoreError> {
+    let mut monitor_ids: BTreeMap<(OrganisationId, RegionId), BTreeSet<MonitorId>> =
+        BTreeMap::new();
     for (VerifiedBatch { source, batch, .. }, _) in new_batches {
         let rows = batch.rows.iter().map(|row| &row.monitor_id);
         let missed = batch.missed.iter().map(|range| &range.monitor_id);
@@ -107,7 +117,8 @@ async fn load_assignments(tx: &mut Tx, new_batches: &[NewBatch<'_>]) -> Result<A
     let mut by_region = AssignmentsByRegion::new();
     for (region @ (organisation_id, region_id), ids) in monitor_ids {
         let ids = Vec::from_iter(ids);
-        by_region.insert(region, assignments::load_by_agent(tx, organisation_id, region_id, ids).await?);
+        by_region
+            .insert(region, assignments::load_by_agent(tx, organisation_id, region_id, ids).await?);
     }
     Ok(by_region)
 }

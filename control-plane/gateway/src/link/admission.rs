@@ -34,7 +34,9 @@ pub(super) async fn admit(
     let mut attempt = 1;
     loop {
         match try_admit(shared, key, hello).await {
-            Err(error) if error.is_transient() && attempt < MAX_TRANSACTION_ATTEMPTS => attempt += 1,
+            Err(error) if error.is_transient() && attempt < MAX_TRANSACTION_ATTEMPTS => {
+                attempt += 1
+            }
             other => return other,
         }
     }
@@ -51,7 +53,8 @@ async fn try_admit(
         Ok(agent) => agent,
         Err(rejection) => return Ok(Err(rejection)),
     };
-    let key_check = agent_keys::require_active_key(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
+    let key_check =
+        agent_keys::require_active_key(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
     if let Err(rejection) = key_check {
         return Ok(Err(rejection));
     }
@@ -62,7 +65,8 @@ async fn try_admit(
     let divergence = ahead::reconcile(&mut tx, agent.organisation_id, &id, hello).await?;
 
     let previous_processes = agents::lock_processes(&mut tx, agent.organisation_id, &id).await?;
-    let processes = previous_processes.after_hello(Uuid::from_slice(&hello.process_id).unwrap_or_default());
+    let processes =
+        previous_processes.after_hello(Uuid::from_slice(&hello.process_id).unwrap_or_default());
     if processes.is_key_shared() {
         let reason = "two processes connect with its key in turns";
         quarantine(&mut tx, agent.organisation_id, &id, reason).await?;
@@ -97,10 +101,15 @@ async fn try_admit(
 
 fn lane_states(positions: &[LaneCursor]) -> Vec<LaneState> {
     let next_number = |lane: Lane| {
-        let position = positions.iter().find(|position| position.lane == i64::from(i32::from(lane)));
+        let position =
+            positions.iter().find(|position| position.lane == i64::from(i32::from(lane)));
         position.map_or(1, |position| u64::try_from(position.next_number).unwrap_or(1))
     };
     [Lane::Live, Lane::Backlog]
-        .map(|lane| LaneState { lane: lane.into(), next_number: next_number(lane), waiting_batches: 0 })
+        .map(|lane| LaneState {
+            lane: lane.into(),
+            next_number: next_number(lane),
+            waiting_batches: 0,
+        })
         .to_vec()
 }

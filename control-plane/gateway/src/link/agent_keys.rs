@@ -58,12 +58,11 @@ pub(super) fn require_active_key(
     trusted: &Fingerprints,
 ) -> Result<(), Refusal> {
     if keys.has_trusted_key(kind, trusted) {
-Ok(())
-} else {
-let message =
-                format!("this agent knows only a retired {kind} key of the control plane");
-            Err(refusal::fatal(RefusalCode::NotEnrolled, message))
-}
+        Ok(())
+    } else {
+        let message = format!("this agent knows only a retired {kind} key of the control plane");
+        Err(refusal::fatal(RefusalCode::NotEnrolled, message))
+    }
 }
 
 /// Stores the key that an agent is rotating to. The announcement must be signed with the new key.
@@ -84,7 +83,9 @@ pub(super) async fn store_next_key(
     let key_id = Fingerprint::from_key(&key).to_string();
     let mut tx = store.begin().await?;
     let owner = agents::find_by_key(&mut tx, &key_id).await?;
-    if owner.is_some_and(|owner| owner.id != agent.id || owner.next_key_id.as_ref() != Some(&key_id)) {
+    if owner
+        .is_some_and(|owner| owner.id != agent.id || owner.next_key_id.as_ref() != Some(&key_id))
+    {
         return malformed("must be a new key");
     }
 

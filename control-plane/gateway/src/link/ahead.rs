@@ -47,7 +47,11 @@ pub(super) async fn reconcile(
         if next > stored.next_number
             && agents::advance_lane(tx, organisation_id, agent_id, stored.lane, next).await?
         {
-            divergence.lost_batches.push(LostBatches { lane: reported.lane(), from: stored.next_number, to: next - 1 });
+            divergence.lost_batches.push(LostBatches {
+                lane: reported.lane(),
+                from: stored.next_number,
+                to: next - 1,
+            });
         }
     }
 

@@ -92,7 +92,8 @@ async fn wait_for_hello(
             }
             agent_frame::Body::NextKey(envelope) => {
                 let agent = check_agent_status(gateway, key, false).await?;
-                let store_key = agent_keys::store_next_key(&gateway.shared.store, &agent, &envelope);
+                let store_key =
+                    agent_keys::store_next_key(&gateway.shared.store, &agent, &envelope);
                 store_key.await?.map_err(CloseReason::Rejected)?;
                 send.write(Body::Enrolled(enrolled_response(&agent.id, agent.region))).await?;
                 return Err(CloseReason::Disconnected("it only announced its next key".into()));
@@ -113,13 +114,18 @@ fn close_reason_for(error: &ReadError) -> CloseReason {
 }
 
 /// Returns the agent that owns `key`, or the reason why it can't currently start a session.
-async fn check_agent_status(gateway: &Gateway, key: &VerifyingKey, is_enrolling: bool) -> Result<Agent, CloseReason> {
+async fn check_agent_status(
+    gateway: &Gateway,
+    key: &VerifyingKey,
+    is_enrolling: bool,
+) -> Result<Agent, CloseReason> {
     if gateway.db_health.is_unreachable() {
         return Err(CloseReason::Evicted(EvictionReason::DatabaseUnreachable));
     }
 
     let shared = &gateway.shared;
-    let agent = agent_keys::authenticate(&shared.store, key).await?.map_err(CloseReason::Rejected)?;
+    let agent =
+        agent_keys::authenticate(&shared.store, key).await?.map_err(CloseReason::Rejected)?;
     if !is_enrolling {
         let key_check =
             agent_keys::require_active_key(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
@@ -171,7 +177,11 @@ async fn handle_enrolment(
     }
 }
 
-async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<AdmittedAgent, CloseReason> {
+async fn admit(
+    gateway: &Gateway,
+    key: &VerifyingKey,
+    hello: &Hello,
+) -> Result<AdmittedAgent, CloseReason> {
     if let Err(problem) = input::validate_hello(hello) {
         return Err(CloseReason::Rejected(refusal::malformed(&problem)));
     }
@@ -185,7 +195,8 @@ async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<A
 
     // Read the clock first, because admission may block on the database.
     let boot = HostBoot::from_hello(hello, gateway.clock.now());
-    let admitted = admission::admit(&gateway.shared, key, hello).await?.map_err(CloseReason::Rejected)?;
+    let admitted =
+        admission::admit(&gateway.shared, key, hello).await?.map_err(CloseReason::Rejected)?;
     Ok(AdmittedAgent { boot, ..admitted })
 }
 
@@ -205,7 +216,9 @@ async fn run_session(
 
     let set_version = i64::try_from(hello.set_version).unwrap_or(i64::MAX);
     if set_version > 0 {
-        gateway.registry.update_report(&agent.id, session_id, |report| report.accepted_set = Some(set_version));
+        gateway
+            .registry
+            .update_report(&agent.id, session_id, |report| report.accepted_set = Some(set_version));
     }
 
     let welcome = Welcome {
@@ -241,11 +254,19 @@ struct SessionGuard<'g> {
 }
 
 impl<'g> SessionGuard<'g> {
-    fn register(gateway: &'g Gateway, admitted: &'g AdmittedAgent, key: &VerifyingKey) -> (Self, SessionSignals) {
+    fn register(
+        gateway: &'g Gateway,
+        admitted: &'g AdmittedAgent,
+        key: &VerifyingKey,
+    ) -> (Self, SessionSignals) {
         let agent = &admitted.agent;
         let key_id = Fingerprint::from_key(key).to_string();
-        let signals =
-            gateway.registry.register(&agent.id, key_id, agent.organisation_id, admitted.session_id);
+        let signals = gateway.registry.register(
+            &agent.id,
+            key_id,
+            agent.organisation_id,
+            admitted.session_id,
+        );
         gateway.shared.metrics.link_agents_connected.inc();
         (Self { gateway, admitted }, signals)
     }
@@ -259,7 +280,12 @@ impl Drop for SessionGuard<'_> {
 }
 
 /// Sends the close reason, waits for it to be delivered, and closes the connection.
-async fn close_connection(gateway: &Gateway, quic: Option<quinn::Connection>, mut send: Writer, end: &CloseReason) {
+async fn close_connection(
+    gateway: &Gateway,
+    quic: Option<quinn::Connection>,
+    mut send: Writer,
+    end: &CloseReason,
+) {
     let (rejection, code, reason) = session::close_details(end);
     if let Some(rejection) = rejection {
         send_rejection(gateway, &mut send, rejection).await;

@@ -4,7 +4,9 @@
 //! disconnects its agents and refuses new connections, which makes agents of any version fail over
 //! to their next address.
 
-use crate::limits::{DATABASE_UNREACHABLE_TIMEOUT, GATEWAY_POLL_INTERVAL, HEARTBEAT_DELAY_THRESHOLD};
+use crate::limits::{
+    DATABASE_UNREACHABLE_TIMEOUT, GATEWAY_POLL_INTERVAL, HEARTBEAT_DELAY_THRESHOLD,
+};
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{Dialect, Store, leases};
 use std::sync::{Mutex, PoisonError};
@@ -35,7 +37,8 @@ impl DatabaseHealth {
     }
 
     pub(super) fn are_reports_delayed(&self) -> bool {
-        self.last_flush.lock().unwrap_or_else(PoisonError::into_inner).elapsed() > HEARTBEAT_DELAY_THRESHOLD
+        self.last_flush.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
+            > HEARTBEAT_DELAY_THRESHOLD
     }
 
     /// Probes the database whenever no write has succeeded recently.
@@ -45,7 +48,8 @@ impl DatabaseHealth {
     pub(super) async fn probe_loop(&self, store: &Store) {
         loop {
             tokio::time::sleep(GATEWAY_POLL_INTERVAL).await;
-            let is_due = self.has_replicas && self.time_since_write() > DATABASE_UNREACHABLE_TIMEOUT / 3;
+            let is_due =
+                self.has_replicas && self.time_since_write() > DATABASE_UNREACHABLE_TIMEOUT / 3;
             if is_due && leases::check_writable(store).await.is_ok() {
                 self.record_write();
             }

@@ -7,13 +7,14 @@
 use super::clock::ControlClock;
 use super::connection::Connection;
 use super::contact::DatabaseHealth;
-use super::entrance::{WebSocketAcceptor, PendingUpgrade};
+use super::entrance::{PendingUpgrade, WebSocketAcceptor};
 use super::registry::{EvictionReason, Registry};
 use super::throttle::TokenThrottle;
 use super::tls::{self, TlsSetupError};
 use super::{SubmitFn, arrival, reset, rounds};
 use crate::limits::{
-    FIRST_FRAME_TIMEOUT, GATEWAY_POLL_INTERVAL, LINK_IDLE_TIMEOUT, MAX_PENDING_SESSIONS, ADDRESS_VALIDATION_THRESHOLD, SHUTDOWN_TIMEOUT,
+    ADDRESS_VALIDATION_THRESHOLD, FIRST_FRAME_TIMEOUT, GATEWAY_POLL_INTERVAL, LINK_IDLE_TIMEOUT,
+    MAX_PENDING_SESSIONS, SHUTDOWN_TIMEOUT,
 };
 use futures_util::future::BoxFuture;
 use hyper_util::rt::TokioIo;
@@ -97,8 +98,8 @@ pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindErr
 
     let config = reset::endpoint_config(&keys.link_key());
     let server = server_config(keys)?;
-    let endpoint =
-        Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime)).map_err(socket_error)?;
+    let endpoint = Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime))
+        .map_err(socket_error)?;
     let local_addr = endpoint.local_addr().map_err(socket_error)?;
     Ok((endpoint, local_addr))
 }
@@ -195,7 +196,10 @@ impl Gateway {
             }
 
             gateway.endpoint.close(VarInt::from_u32(0), b"the control plane is stopping");
-            if tokio::time::timeout(SHUTDOWN_TIMEOUT / 2, gateway.endpoint.wait_idle()).await.is_err() {
+            if tokio::time::timeout(SHUTDOWN_TIMEOUT / 2, gateway.endpoint.wait_idle())
+                .await
+                .is_err()
+            {
                 debug!("some agents did not confirm that the link closed");
             }
         })
@@ -210,7 +214,8 @@ impl Gateway {
             }
 
             let pending_count = MAX_PENDING_SESSIONS - permits.available_permits();
-            if pending_count > ADDRESS_VALIDATION_THRESHOLD && !incoming.remote_address_validated() {
+            if pending_count > ADDRESS_VALIDATION_THRESHOLD && !incoming.remote_address_validated()
+            {
                 self.count_handshake(Handshake::Retry);
                 if let Err(error) = incoming.retry() {
                     debug!(%error, "a retry was not possible");
@@ -258,7 +263,9 @@ impl Gateway {
             let agents = self.db_health.should_fail_over().then(|| self.registry.agent_ids());
             let Some(agents) = agents.filter(|agents| !agents.is_empty()) else { continue };
             warn!(agents = agents.len(), "the database is lost, so agents are sent away");
-            agents.iter().for_each(|agent| self.registry.evict(agent, None, EvictionReason::DatabaseUnreachable));
+            agents.iter().for_each(|agent| {
+                self.registry.evict(agent, None, EvictionReason::DatabaseUnreachable)
+            });
         }
     }
 
@@ -268,7 +275,9 @@ impl Gateway {
         permit: OwnedSemaphorePermit,
         stop: &CancellationToken,
     ) {
-        let Some(connection) = self.run_handshake(incoming.into_future(), stop).await else { return };
+        let Some(connection) = self.run_handshake(incoming.into_future(), stop).await else {
+            return;
+        };
         if let Some(Some(connection)) =
             stop.run_until_cancelled(Connection::from_quic(connection)).await
         {
@@ -282,7 +291,8 @@ impl Gateway {
         handshake: impl Future<Output = Result<T, E>>,
         stop: &CancellationToken,
     ) -> Option<T> {
-        let result = stop.run_until_cancelled(tokio::time::timeout(FIRST_FRAME_TIMEOUT, handshake)).await?;
+        let result =
+            stop.run_until_cancelled(tokio::time::timeout(FIRST_FRAME_TIMEOUT, handshake)).await?;
         self.count_handshake(match &result {
             Ok(Ok(_)) => Handshake::Ok,
             Ok(Err(error)) => {

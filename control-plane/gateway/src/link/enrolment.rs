@@ -38,7 +38,9 @@ pub(super) async fn enroll(
     loop {
         match try_enroll(store, key, request).await {
             // A conflict means that the same key enrolled concurrently with a different token.
-            Err(StoreError::Conflict | StoreError::Busy(_)) if attempt < MAX_TRANSACTION_ATTEMPTS => {
+            Err(StoreError::Conflict | StoreError::Busy(_))
+                if attempt < MAX_TRANSACTION_ATTEMPTS =>
+            {
                 attempt += 1;
             }
             other => return other,
@@ -61,8 +63,11 @@ async fn try_enroll(
     let existing = agents::find_by_key(&mut tx, &key_id).await?;
     let agent_id = existing.as_ref().map_or(key_id, |agent| agent.id.clone());
     let now = tx.now().await?;
-    let key_rejection = existing.as_ref().and_then(|agent| agent_keys::rejection_for_key(agent, key));
-    if let Some(rejection) = key_rejection.or_else(|| rejection_for_token(&token, existing.as_ref(), now)) {
+    let key_rejection =
+        existing.as_ref().and_then(|agent| agent_keys::rejection_for_key(agent, key));
+    if let Some(rejection) =
+        key_rejection.or_else(|| rejection_for_token(&token, existing.as_ref(), now))
+    {
         return Ok(EnrolmentOutcome::Rejected(rejection));
     }
 
@@ -82,11 +87,17 @@ async fn try_enroll(
 }
 
 fn has_used_token(token: &LockedToken, existing: Option<&Agent>) -> bool {
-    existing.is_some_and(|agent| agent.token_id == Some(token.id) || token.used_by.as_ref() == Some(&agent.id))
+    existing.is_some_and(|agent| {
+        agent.token_id == Some(token.id) || token.used_by.as_ref() == Some(&agent.id)
+    })
 }
 
 /// Returns a rejection if the token can't be used to enrol this agent.
-fn rejection_for_token(token: &LockedToken, existing: Option<&Agent>, now: Timestamp) -> Option<Refusal> {
+fn rejection_for_token(
+    token: &LockedToken,
+    existing: Option<&Agent>,
+    now: Timestamp,
+) -> Option<Refusal> {
     if has_used_token(token, existing) {
         return None;
     }
@@ -106,10 +117,10 @@ fn rejection_for_token(token: &LockedToken, existing: Option<&Agent>, now: Times
         agent.organisation_id != token.organisation || agent.region_id != token.region_id
     })?;
     let location = if conflicting_agent.organisation_id == token.organisation {
-format!("in region {}", conflicting_agent.region)
-} else {
-"in another organisation".to_owned()
-};
+        format!("in region {}", conflicting_agent.region)
+    } else {
+        "in another organisation".to_owned()
+    };
     let message = format!("key is enrolled {location}; an agent that moves needs a new key");
     Some(refusal::fatal(RefusalCode::TokenUsed, message))
 }

@@ -30,7 +30,10 @@ pub struct WebSocketAcceptor {
 impl WebSocketAcceptor {
     pub(super) fn new(db_health: Arc<DatabaseHealth>) -> (Self, mpsc::Receiver<PendingUpgrade>) {
         let (upgrades, receiver) = mpsc::channel(MAX_PENDING_WEBSOCKETS);
-        (Self { upgrades, permits: Arc::new(Semaphore::new(MAX_PENDING_WEBSOCKETS)), db_health }, receiver)
+        (
+            Self { upgrades, permits: Arc::new(Semaphore::new(MAX_PENDING_WEBSOCKETS)), db_health },
+            receiver,
+        )
     }
 
     /// Handles a WebSocket upgrade request from the client at `address`.
@@ -41,10 +44,11 @@ impl WebSocketAcceptor {
         };
 
         let permit = self.permits.clone().try_acquire_owned().ok();
-        let is_accepted = permit.filter(|_| !self.db_health.should_fail_over()).is_some_and(|permit| {
-            let upgraded = hyper::upgrade::on(&mut request);
-            self.upgrades.try_send(PendingUpgrade { upgraded, address, permit }).is_ok()
-        });
+        let is_accepted =
+            permit.filter(|_| !self.db_health.should_fail_over()).is_some_and(|permit| {
+                let upgraded = hyper::upgrade::on(&mut request);
+                self.upgrades.try_send(PendingUpgrade { upgraded, address, permit }).is_ok()
+            });
         if is_accepted { response } else { StatusCode::SERVICE_UNAVAILABLE.into_response() }
     }
 }

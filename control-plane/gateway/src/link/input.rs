@@ -92,7 +92,8 @@ mod tests {
             ("hello.set_version", |hello| hello.set_version = u64::MAX),
             ("hello.lanes", |hello| hello.lanes = vec![LaneState::default(); 3]),
             ("hello.lanes.next_number", |hello| {
-                hello.lanes = vec![LaneState { next_number: (1 << 53) + 1, ..LaneState::default() }];
+                hello.lanes =
+                    vec![LaneState { next_number: (1 << 53) + 1, ..LaneState::default() }];
             }),
             ("hello.capabilities", |hello| hello.capabilities.reverse()),
         ];

@@ -94,12 +94,23 @@ impl Registry {
         let (latest_set_version, set_version_rx) = watch::channel(0);
         let report = Report::default();
         let (orders, orders_rx) = watch::channel(Vec::new());
-        let entry =
-            Entry { key_id, organisation_id, session_id, eviction, latest_set_version, orders, report };
+        let entry = Entry {
+            key_id,
+            organisation_id,
+            session_id,
+            eviction,
+            latest_set_version,
+            orders,
+            report,
+        };
         if let Some(previous) = self.entries().insert(agent_id.to_owned(), entry) {
             previous.eviction.send_replace(Some(EvictionReason::Superseded));
         }
-        SessionSignals { eviction: eviction_rx, latest_set_version: set_version_rx, orders: orders_rx }
+        SessionSignals {
+            eviction: eviction_rx,
+            latest_set_version: set_version_rx,
+            orders: orders_rx,
+        }
     }
 
     /// Removes a session, unless it has been superseded.
@@ -118,7 +129,9 @@ impl Registry {
         note: impl FnOnce(&mut Report),
     ) {
         let mut entries = self.entries();
-        if let Some(entry) = entries.get_mut(agent_id).filter(|entry| entry.session_id == session_id) {
+        if let Some(entry) =
+            entries.get_mut(agent_id).filter(|entry| entry.session_id == session_id)
+        {
             note(&mut entry.report);
         }
     }
@@ -163,10 +176,17 @@ impl Registry {
 
     /// Signals the agent's session to close. If `session_id` is given, only that session is
     /// affected.
-    pub(super) fn evict(&self, agent_id: &str, session_id: Option<AgentSessionId>, reason: EvictionReason) {
+    pub(super) fn evict(
+        &self,
+        agent_id: &str,
+        session_id: Option<AgentSessionId>,
+        reason: EvictionReason,
+    ) {
         let entries = self.entries();
         let entry = entries.get(agent_id);
-        if let Some(entry) = entry.filter(|entry| session_id.is_none_or(|id| id == entry.session_id)) {
+        if let Some(entry) =
+            entry.filter(|entry| session_id.is_none_or(|id| id == entry.session_id))
+        {
             entry.eviction.send_if_modified(|eviction| {
                 let is_first = eviction.is_none();
                 eviction.get_or_insert(reason);

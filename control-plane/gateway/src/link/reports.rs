@@ -17,14 +17,21 @@ use tokio_util::sync::CancellationToken;
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     let mut is_failing = false;
     loop {
-        let is_last = stop.run_until_cancelled(tokio::time::sleep(GATEWAY_POLL_INTERVAL)).await.is_none();
+        let is_last =
+            stop.run_until_cancelled(tokio::time::sleep(GATEWAY_POLL_INTERVAL)).await.is_none();
         let pending = gateway.registry.take_reports();
         match write_reports(&gateway.shared.store, &pending).await {
             Ok(current_sessions) => {
                 is_failing = false;
                 gateway.db_health.record_flush();
-                for superseded in pending.iter().filter(|report| !current_sessions.contains(&report.session_id)) {
-                    gateway.registry.evict(&superseded.agent_id, Some(superseded.session_id), EvictionReason::Superseded);
+                for superseded in
+                    pending.iter().filter(|report| !current_sessions.contains(&report.session_id))
+                {
+                    gateway.registry.evict(
+                        &superseded.agent_id,
+                        Some(superseded.session_id),
+                        EvictionReason::Superseded,
+                    );
                 }
             }
             Err(error) => {

@@ -80,9 +80,13 @@ mod tests {
         };
         assert_eq!(token(&key), token(&SigningKey::from_bytes(&[1; 32])));
         assert_ne!(token(&key), token(&other_key));
-        assert!(ResetKey(derive_key(&key, RESET_KEY_LABEL)).verify(b"connection", &token(&key)).is_ok());
         assert!(
-            ResetKey(derive_key(&key, RESET_KEY_LABEL)).verify(b"connection", &token(&other_key)).is_err()
+            ResetKey(derive_key(&key, RESET_KEY_LABEL)).verify(b"connection", &token(&key)).is_ok()
+        );
+        assert!(
+            ResetKey(derive_key(&key, RESET_KEY_LABEL))
+                .verify(b"connection", &token(&other_key))
+                .is_err()
         );
     }
 

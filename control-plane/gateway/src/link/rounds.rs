@@ -6,7 +6,9 @@
 
 use super::endpoint::Gateway;
 use super::registry::EvictionReason;
-use crate::limits::{GATEWAY_DOWNTIME_THRESHOLD, MAX_CONFIRMATION_ORDERS_PER_POLL, GATEWAY_POLL_INTERVAL};
+use crate::limits::{
+    GATEWAY_DOWNTIME_THRESHOLD, GATEWAY_POLL_INTERVAL, MAX_CONFIRMATION_ORDERS_PER_POLL,
+};
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_core::ids::ProcessId;
@@ -44,7 +46,8 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
         }
 
         let session_count = u32::try_from(gateway.registry.len()).unwrap_or(u32::MAX);
-        let min_delay = POLL_DELAY_PER_SESSION.saturating_mul(session_count).min(GATEWAY_POLL_INTERVAL);
+        let min_delay =
+            POLL_DELAY_PER_SESSION.saturating_mul(session_count).min(GATEWAY_POLL_INTERVAL);
         let wakeup = async {
             tokio::time::sleep(min_delay).await;
             gateway.shared.wake.gateway.notified().await;
@@ -83,11 +86,17 @@ async fn poll_once(gateway: &Gateway, heartbeat: &mut GatewayHeartbeat) -> Resul
 }
 
 /// Writes this gateway's heartbeat.
-async fn write_heartbeat(gateway: &Gateway, heartbeat: &mut GatewayHeartbeat) -> Result<(), StoreError> {
+async fn write_heartbeat(
+    gateway: &Gateway,
+    heartbeat: &mut GatewayHeartbeat,
+) -> Result<(), StoreError> {
     let mut tx = gateway.shared.store.begin().await?;
     let now = tx.now().await?;
-    let last_heartbeat = presence::record_alive(&mut tx, Role::Gateway, heartbeat.run_id, now).await?;
-    if let Some(offline_since) = last_heartbeat.filter(|seen_at| now - *seen_at > GATEWAY_DOWNTIME_THRESHOLD) {
+    let last_heartbeat =
+        presence::record_alive(&mut tx, Role::Gateway, heartbeat.run_id, now).await?;
+    if let Some(offline_since) =
+        last_heartbeat.filter(|seen_at| now - *seen_at > GATEWAY_DOWNTIME_THRESHOLD)
+    {
         record::mark_all_outdated(&mut tx, offline_since, now).await?;
     }
     if gateway.db_health.are_reports_delayed() {
@@ -121,8 +130,13 @@ async fn refresh_sessions(gateway: &Gateway) -> Result<(), StoreError> {
 
     let now = tx.now().await?;
     let mut orders: BTreeMap<String, Vec<OpenOrder>> = BTreeMap::new();
-    let confirmation_orders =
-        confirmations::list_open_orders(&mut tx, ids.clone(), now, MAX_CONFIRMATION_ORDERS_PER_POLL).await?;
+    let confirmation_orders = confirmations::list_open_orders(
+        &mut tx,
+        ids.clone(),
+        now,
+        MAX_CONFIRMATION_ORDERS_PER_POLL,
+    )
+    .await?;
     let trace_orders = traces::list_open_orders(&mut tx, ids.clone(), now).await?;
     let trial_orders = trials::list_open_orders(&mut tx, &gateway.shared.keys, ids, now).await?;
     for order in confirmation_orders.into_iter().chain(trial_orders).chain(trace_orders) {

@@ -18,7 +18,10 @@ use super::refusal;
 use super::registry::SessionSignals;
 use super::set_delivery::SetDelivery;
 use super::{BatchSource, SubmitFn};
-use crate::limits::{BACKLOG_CREDIT_RANGE, TOTAL_BACKLOG_CREDITS, CLOSE_TIMEOUT, MAX_IN_FLIGHT_BATCHES, SESSION_IDLE_TIMEOUT};
+use crate::limits::{
+    BACKLOG_CREDIT_RANGE, CLOSE_TIMEOUT, MAX_IN_FLIGHT_BATCHES, SESSION_IDLE_TIMEOUT,
+    TOTAL_BACKLOG_CREDITS,
+};
 use ed25519_dalek::VerifyingKey;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -74,7 +77,8 @@ impl<'g> Session<'g> {
         hello: &Hello,
     ) -> Self {
         let set_delivery = SetDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
-        let supports_address_updates = hello.capabilities.iter().any(|capability| capability == ADDRESSES_CAPABILITY);
+        let supports_address_updates =
+            hello.capabilities.iter().any(|capability| capability == ADDRESSES_CAPABILITY);
         let mut settings = gateway.shared.watch_settings();
         settings.mark_changed();
         let in_flight = FuturesOrdered::new();
@@ -102,7 +106,11 @@ impl<'g> Session<'g> {
     ///
     /// After a `Goodbye` or during shutdown, in-flight batches are acknowledged first. Returns the
     /// writer so that the caller can send the close reason.
-    pub(super) async fn run(mut self, recv: Reader, stop: &CancellationToken) -> (CloseReason, Writer) {
+    pub(super) async fn run(
+        mut self,
+        recv: Reader,
+        stop: &CancellationToken,
+    ) -> (CloseReason, Writer) {
         let (sender, mut frames) = mpsc::channel(1);
         let reader = tokio::spawn(read_frames(recv, sender));
         let mut eviction = self.signals.eviction.clone();
@@ -135,7 +143,8 @@ impl<'g> Session<'g> {
         frames: &mut mpsc::Receiver<FrameResult>,
         stop: &CancellationToken,
     ) -> Result<(), CloseReason> {
-        let idle_deadline = tokio::time::Instant::from_std(self.last_frame_at + SESSION_IDLE_TIMEOUT);
+        let idle_deadline =
+            tokio::time::Instant::from_std(self.last_frame_at + SESSION_IDLE_TIMEOUT);
         tokio::select! {
             biased;
             () = stop.cancelled() => Err(CloseReason::Shutdown),
@@ -250,10 +259,12 @@ impl<'g> Session<'g> {
         let mark_leaving = async {
             let mut tx = shared.store.begin().await?;
             let has_other_agent =
-                agents::record_shutdown(&mut tx, agent.organisation_id, &agent.id, *session_id).await?;
+                agents::record_shutdown(&mut tx, agent.organisation_id, &agent.id, *session_id)
+                    .await?;
             tx.commit().await.map(|()| has_other_agent)
         };
-        let has_successor = matches!(tokio::time::timeout(CLOSE_TIMEOUT, mark_leaving).await, Ok(Ok(true)));
+        let has_successor =
+            matches!(tokio::time::timeout(CLOSE_TIMEOUT, mark_leaving).await, Ok(Ok(true)));
         shared.wake.planner.notify_one();
         has_successor
     }

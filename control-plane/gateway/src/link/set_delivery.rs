@@ -26,7 +26,13 @@ pub(super) struct SetDelivery {
 
 impl SetDelivery {
     pub(super) fn new(accepted_version: i64) -> Self {
-        Self { accepted_version, sent_version: accepted_version, resend: None, not_before: None, is_postponed: false }
+        Self {
+            accepted_version,
+            sent_version: accepted_version,
+            resend: None,
+            not_before: None,
+            is_postponed: false,
+        }
     }
 
     /// Returns `true` if the announced set should be sent now. A new set that can't be sent yet is
@@ -42,7 +48,8 @@ impl SetDelivery {
         self.not_before = Some(now + DELAY_PER_KILOBYTE * kilobytes);
         self.is_postponed = false;
         let previous_resend = self.resend.filter(|_| version == self.sent_version);
-        let backoff = previous_resend.map_or(SET_RESEND_BACKOFF.0, |(_, backoff)| (2 * backoff).min(SET_RESEND_BACKOFF.1));
+        let backoff = previous_resend
+            .map_or(SET_RESEND_BACKOFF.0, |(_, backoff)| (2 * backoff).min(SET_RESEND_BACKOFF.1));
         (self.sent_version, self.resend) = (version, Some((now + backoff, backoff)));
     }
 

@@ -38,7 +38,10 @@ impl TokenThrottle {
             windows.retain(|_, window| now.saturating_duration_since(window.started_at) < WINDOW);
         }
         if windows.len() >= MAX_THROTTLED_ADDRESSES && !windows.contains_key(&address) {
-            let oldest = windows.iter().min_by_key(|(_, window)| window.started_at).map(|(address, _)| *address);
+            let oldest = windows
+                .iter()
+                .min_by_key(|(_, window)| window.started_at)
+                .map(|(address, _)| *address);
             windows.remove(&oldest.unwrap_or(address));
         }
 

@@ -22,8 +22,11 @@ pub(super) fn add_assertions(http: &HttpProber, draft: &mut Draft) {
     for (negation, patterns) in
         [("", &http.fail_if_body_not_matches_regexp), ("!", &http.fail_if_body_matches_regexp)]
     {
-        assertions
-            .extend(patterns.iter().map(|pattern| format!("{negation}response.body.matches({})", json!(pattern))));
+        assertions.extend(
+            patterns
+                .iter()
+                .map(|pattern| format!("{negation}response.body.matches({})", json!(pattern))),
+        );
     }
     for (negation, expression) in
         [("", &http.fail_if_body_json_not_matches_cel), ("!", &http.fail_if_body_json_matches_cel)]
@@ -31,7 +34,9 @@ pub(super) fn add_assertions(http: &HttpProber, draft: &mut Draft) {
         // Use `all` on a single-element list to bind the JSON to `body`, the variable that the
         // exporter's expressions expect.
         assertions.extend(
-            expression.iter().map(|cel| format!("{negation}[response.json()].all(body, {})", cel.trim())),
+            expression
+                .iter()
+                .map(|cel| format!("{negation}[response.json()].all(body, {})", cel.trim())),
         );
     }
     for (negation, headers) in
@@ -63,6 +68,10 @@ impl HeaderMatch {
         let name = json!(self.header.to_lowercase());
         let pattern = json!(self.regexp);
         let condition = format!("{negation}response.headers[{name}].matches({pattern})");
-        if self.allow_missing { format!("!({name} in response.headers) || {condition}") } else { condition }
+        if self.allow_missing {
+            format!("!({name} in response.headers) || {condition}")
+        } else {
+            condition
+        }
     }
 }

@@ -68,7 +68,8 @@ impl DnsProber {
             (&rules.fail_if_none_matches_regexp, "dns.answers.exists"),
         ] {
             let conditions = patterns.iter().map(match_expression);
-            assertions.extend(conditions.map(|condition| format!("{quantifier}(data, {condition})")));
+            assertions
+                .extend(conditions.map(|condition| format!("{quantifier}(data, {condition})")));
         }
         assertions
     }

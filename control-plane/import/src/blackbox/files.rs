@@ -23,9 +23,13 @@ pub(super) fn read_matching(
     let name_pattern = file_name(Path::new(pattern));
     let matches = documents.iter().filter(|(candidate, value)| {
         let is_eligible = value.is_array() || !name_pattern.starts_with('*');
-        candidate != path && is_eligible && matches_glob(&name_pattern, &file_name(candidate)) && budget.consume(value)
+        candidate != path
+            && is_eligible
+            && matches_glob(&name_pattern, &file_name(candidate))
+            && budget.consume(value)
     });
-    let matched: Vec<_> = matches.map(|(path, value)| origin.document(path, value.clone())).collect();
+    let matched: Vec<_> =
+        matches.map(|(path, value)| origin.document(path, value.clone())).collect();
     if matched.is_empty() {
         imported.add_omission(entry_name, format!("the file `{pattern}`: upload it too"));
     }
@@ -46,8 +50,8 @@ fn read_from_disk(
 
     let mut documents = Vec::new();
     for path in paths {
-        let values =
-            file::read_documents(&path).map_err(|error| imported.add_omission(entry_name, format!("{error:#}")));
+        let values = file::read_documents(&path)
+            .map_err(|error| imported.add_omission(entry_name, format!("{error:#}")));
         let values = values.unwrap_or_default().into_iter();
         documents.extend(values.map(|value| Origin::Disk.document(&path, value)));
     }
@@ -61,9 +65,11 @@ fn read_from_disk(
 fn find_files(pattern: &Path, configuration: &Path) -> Vec<PathBuf> {
     let base_dir = Path::new(".").join(configuration.parent().unwrap_or(Path::new("")));
     let parts: Vec<_> = pattern.iter().collect();
-    let suffixes = (0..parts.len()).map(|start| (start, parts[start..].iter().collect::<PathBuf>()));
+    let suffixes =
+        (0..parts.len()).map(|start| (start, parts[start..].iter().collect::<PathBuf>()));
     // Don't shorten a pattern to a bare wildcard like `*.yml`, which would match other jobs' files.
-    let suffixes = suffixes.filter(|(start, suffix)| *start == 0 || !suffix.to_string_lossy().starts_with('*'));
+    let suffixes = suffixes
+        .filter(|(start, suffix)| *start == 0 || !suffix.to_string_lossy().starts_with('*'));
     let mut matches = suffixes.map(|(_, suffix)| expand_glob(&base_dir.join(suffix)));
     matches.find(|paths| !paths.is_empty()).unwrap_or_default()
 }
@@ -86,8 +92,10 @@ fn expand_glob(pattern: &Path) -> Vec<PathBuf> {
         return Vec::from_iter(pattern.is_file().then(|| pattern.to_owned()));
     }
     let entries = pattern.parent().and_then(|dir| dir.read_dir().ok()).into_iter().flatten();
-    let paths =
-        entries.flatten().map(|entry| entry.path()).filter(|path| matches_glob(&name, &file_name(path)));
+    let paths = entries
+        .flatten()
+        .map(|entry| entry.path())
+        .filter(|path| matches_glob(&name, &file_name(path)));
     let mut paths: Vec<_> = paths.filter(|path| path.is_file()).collect();
     paths.sort();
     paths

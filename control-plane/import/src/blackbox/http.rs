@@ -1,8 +1,8 @@
 //! Converts the `blackbox_exporter` `http` and `websocket` probers.
 
 use super::assertions::{self, HeaderMatch};
-use super::query_response::{self, QueryResponse};
 use super::module::{TlsConfig, ip_family};
+use super::query_response::{self, QueryResponse};
 use crate::draft::Draft;
 use crate::lenient;
 use hyperverge_protocol::monitor::{Auth, Basic, HttpVersion, Kind, Method, StatusRange};
@@ -128,14 +128,17 @@ impl HttpProber {
 impl WebsocketProber {
     pub(super) fn convert(&self, target: &str) -> Draft {
         let mut draft = Draft::new(Kind::Websocket, target);
-        draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family =
+            ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         for (name, header) in &self.headers {
             let values = if header.is_object() { &header["values"] } else { header };
             match lenient::from_value::<Vec<String>>(values).filter(|values| !values.is_empty()) {
                 Some(values) => {
                     drop(draft.spec.websocket.headers.insert(name.clone(), values.join(", ")))
                 }
-                None => draft.add_omission(format!("the header `{name}`, which has no plain value")),
+                None => {
+                    draft.add_omission(format!("the header `{name}`, which has no plain value"))
+                }
             }
         }
         self.http_config.tls_config.apply_to(&mut draft);
@@ -145,7 +148,9 @@ impl WebsocketProber {
 }
 
 /// Joins each header's inline values with commas, skipping headers that have none.
-fn join_header_values(headers: &BTreeMap<String, Header>) -> impl Iterator<Item = (String, String)> {
+fn join_header_values(
+    headers: &BTreeMap<String, Header>,
+) -> impl Iterator<Item = (String, String)> {
     let inline = headers.iter().filter(|(_, header)| !header.values.is_empty());
     inline.map(|(name, header)| (name.clone(), header.values.join(", ")))
 }

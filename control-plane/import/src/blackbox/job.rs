@@ -2,8 +2,8 @@
 
 use super::files;
 use super::modules::ModuleRegistry;
-use super::timing::ScrapeTiming;
 use super::relabel::{Labels, RelabelRules};
+use super::timing::ScrapeTiming;
 use crate::documents::Document;
 use crate::draft::{Draft, DurationValue, has_variable};
 use crate::imported::ImportOutput;
@@ -79,16 +79,23 @@ impl ScrapeJob {
                 add_labels(name, &labels, &mut draft);
                 draft
             });
-            let display_target = target.trim_start_matches("https://").trim_start_matches("http://");
+            let display_target =
+                target.trim_start_matches("https://").trim_start_matches("http://");
             imported.add_monitor(&format!("{name} {display_target}"), draft);
         }
     }
 
-    fn load_file_sd_targets(&mut self, name: &str, document: &Document, imported: &mut ImportOutput) {
+    fn load_file_sd_targets(
+        &mut self,
+        name: &str,
+        document: &Document,
+        imported: &mut ImportOutput,
+    ) {
         for pattern in self.file_sd_configs.iter().flat_map(|config| &config.files) {
             for file in files::read_matching(pattern, document, name, imported) {
                 let file_path = file.path.display().to_string();
-                let groups: Option<Vec<TargetGroup>> = imported.parse_section(&file_path, &file.value, |_, _| false);
+                let groups: Option<Vec<TargetGroup>> =
+                    imported.parse_section(&file_path, &file.value, |_, _| false);
                 for mut group in groups.unwrap_or_default() {
                     group.labels.insert("__meta_filepath".to_owned(), file_path.clone());
                     self.static_configs.push(group);
@@ -107,7 +114,9 @@ impl ScrapeJob {
             group.targets.iter().map(move |address| {
                 let mut labels: Labels = self.params.iter().filter_map(param_to_label).collect();
                 labels.insert("job".to_owned(), name.to_owned());
-                labels.extend(group.labels.clone().into_iter().filter(|(_, value)| !value.is_empty()));
+                labels.extend(
+                    group.labels.clone().into_iter().filter(|(_, value)| !value.is_empty()),
+                );
                 labels.insert(ADDRESS_LABEL.to_owned(), address.clone());
                 (address.as_str(), labels)
             })

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 /// Returns the scrape jobs that a Kubernetes resource defines, if any.
 pub(super) fn extract_jobs(resource: &Value) -> Vec<Value> {
     let spec = &resource["spec"];
-    let name = string_field_or(spec, "jobName", &string_field_or(&resource["metadata"], "name", "probe"));
+    let name =
+        string_field_or(spec, "jobName", &string_field_or(&resource["metadata"], "name", "probe"));
     match resource["kind"].as_str() {
         Some("Probe" | "VMProbe") => vec![job_from_probe(&name, spec)],
         Some("ScrapeConfig") => vec![job_from_scrape_config(&name, spec)],

@@ -2,7 +2,6 @@
 //! jobs that use the exporter.
 
 mod assertions;
-mod query_response;
 mod dns;
 mod files;
 mod http;
@@ -10,18 +9,19 @@ mod job;
 mod kubernetes;
 mod module;
 mod modules;
-mod timing;
+mod query_response;
 mod relabel;
 #[cfg(test)]
 mod tests;
+mod timing;
 
-use super::documents::{Document, ConfigSearch, array_items};
+use super::documents::{ConfigSearch, Document, array_items};
 use super::imported::{ImportOutput, string_field_or};
 use super::lenient;
 use job::ScrapeJob;
 use modules::ModuleRegistry;
-use timing::ScrapeTiming;
 use serde_json::Value;
+use timing::ScrapeTiming;
 
 const MODULE_SEARCH: ConfigSearch = ConfigSearch {
     marker_keys: &["prober"],
@@ -36,7 +36,8 @@ const JOB_SEARCH: ConfigSearch = ConfigSearch {
     marker_keys: &["job_name"],
     is_match: |value| {
         let keys = ["scrape_configs", "scrape_config_files", "job_name"];
-        keys.iter().any(|key| value.get(key).is_some()) || !kubernetes::extract_jobs(value).is_empty()
+        keys.iter().any(|key| value.get(key).is_some())
+            || !kubernetes::extract_jobs(value).is_empty()
     },
 };
 
@@ -91,13 +92,19 @@ pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
 
     for RawJob { job, document, global } in entries {
         let name = string_field_or(&job, "job_name", "job");
-        if let Some(job) = imported.parse_section::<ScrapeJob>(&name, &job, |key, _| IGNORED_JOB_KEYS.contains(&key)) {
+        if let Some(job) = imported
+            .parse_section::<ScrapeJob>(&name, &job, |key, _| IGNORED_JOB_KEYS.contains(&key))
+        {
             job.import_targets(&name, document, &global, &mut modules, imported);
         }
     }
 }
 
-fn collect_jobs<'a>(section: &Value, document: &'a Document, imported: &mut ImportOutput) -> Vec<RawJob<'a>> {
+fn collect_jobs<'a>(
+    section: &Value,
+    document: &'a Document,
+    imported: &mut ImportOutput,
+) -> Vec<RawJob<'a>> {
     let scrape_configs = |section: &Value| -> Vec<Value> {
         lenient::from_value(&section["scrape_configs"]).unwrap_or_default()
     };

@@ -1,8 +1,8 @@
 //! Converts `blackbox_exporter` modules, including the `tcp`, `icmp` and `grpc` probers.
 
-use super::query_response::{self, QueryResponse};
 use super::dns::DnsProber;
 use super::http::{HttpProber, WebsocketProber};
+use super::query_response::{self, QueryResponse};
 use crate::draft::{Draft, DurationValue, join_host_port, unsupported_type_message};
 use crate::lenient;
 use hyperverge_protocol::egress::parse_endpoint;
@@ -119,7 +119,8 @@ impl TlsConfig {
 impl TcpProber {
     fn convert(&self, target: &str) -> Result<Draft, String> {
         let mut draft = Draft::new(Kind::Tcp, target);
-        draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family =
+            ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.tcp.tls = self.tls;
         draft.spec.tcp.steps = query_response::to_tcp_steps(&self.query_response)?;
         self.tls_config.apply_to(&mut draft);
@@ -130,7 +131,8 @@ impl TcpProber {
 impl IcmpProber {
     fn convert(&self, target: &str) -> Draft {
         let mut draft = Draft::new(Kind::Icmp, target);
-        draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family =
+            ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.icmp.ttl = Some(self.ttl).filter(|ttl| *ttl > 0);
         draft.spec.icmp.dont_fragment = self.dont_fragment;
         if self.payload_size > 0 {
@@ -149,7 +151,8 @@ impl GrpcProber {
         let port = lacks_port.then_some(default_port);
 
         let mut draft = Draft::new(Kind::Grpc, &join_host_port(host, port));
-        draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family =
+            ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.grpc.tls = self.tls;
         draft.spec.grpc.service.clone_from(&self.service);
         let metadata = self.metadata.iter().map(|(name, values)| (name.clone(), values.join(",")));

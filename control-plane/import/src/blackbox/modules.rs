@@ -39,7 +39,8 @@ impl ModuleRegistry {
             self.parsed.insert(name.to_owned(), module);
         }
 
-        let missing_module_error = || format!("the whole monitor: the module `{name}` is missing or unreadable");
+        let missing_module_error =
+            || format!("the whole monitor: the module `{name}` is missing or unreadable");
         let (module, is_partial) =
             self.parsed.get(name).and_then(Option::as_ref).ok_or_else(missing_module_error)?;
         let mut draft = module.convert(target)?;
@@ -62,15 +63,22 @@ impl ModuleRegistry {
         })?;
 
         // Keep only the selected prober's section, because the exporter ignores the others.
-        let prober = lenient::from_value::<String>(&entry["prober"]).unwrap_or_default().to_lowercase();
+        let prober =
+            lenient::from_value::<String>(&entry["prober"]).unwrap_or_default().to_lowercase();
         let mut relevant_config = json!({ "prober": prober, "timeout": entry["timeout"] });
         relevant_config[&prober] = entry[&prober].clone();
 
         let prior_omissions = imported.omissions.len();
         let module = imported.parse_section(&entry_name, &relevant_config, module::is_ignorable)?;
-        let is_nonessential =
-            |message: &str| NONESSENTIAL_OPTIONS.iter().any(|key| message.ends_with(&format!(".{key}`")));
-        Some((module, imported.omissions[prior_omissions..].iter().any(|(_, message)| !is_nonessential(message))))
+        let is_nonessential = |message: &str| {
+            NONESSENTIAL_OPTIONS.iter().any(|key| message.ends_with(&format!(".{key}`")))
+        };
+        Some((
+            module,
+            imported.omissions[prior_omissions..]
+                .iter()
+                .any(|(_, message)| !is_nonessential(message)),
+        ))
     }
 }
 

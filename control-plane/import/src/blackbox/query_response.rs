@@ -40,7 +40,9 @@ pub(super) fn to_tcp_steps(exchanges: &[QueryResponse]) -> Result<Vec<Step>, Str
         }
 
         if let Some(text) = &exchange.expect_bytes {
-            steps.push(binary_to_hex(text)?.map_or_else(|| Step::Expect(text.clone()), Step::ExpectHex));
+            steps.push(
+                binary_to_hex(text)?.map_or_else(|| Step::Expect(text.clone()), Step::ExpectHex),
+            );
         }
 
         if let Some(text) = &exchange.send {
@@ -62,7 +64,8 @@ pub(super) fn to_tcp_steps(exchanges: &[QueryResponse]) -> Result<Vec<Step>, Str
 
 /// Converts a value tagged as binary from Base64 to hex. Returns `None` for plain text.
 fn binary_to_hex(text: &str) -> Result<Option<String>, &'static str> {
-    let bytes = text.strip_prefix(BINARY_PREFIX).map(|base64| STANDARD.decode(base64.trim_matches('"')));
+    let bytes =
+        text.strip_prefix(BINARY_PREFIX).map(|base64| STANDARD.decode(base64.trim_matches('"')));
     Ok(bytes.transpose().map_err(|_| "its base64 is broken")?.map(hex::encode))
 }
 

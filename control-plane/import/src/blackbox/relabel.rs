@@ -65,10 +65,13 @@ impl RelabelRules {
                 }
             }
 
-            let templates = [Some(&rule.target_label), rule.replacement.as_ref()].into_iter().flatten();
+            let templates =
+                [Some(&rule.target_label), rule.replacement.as_ref()].into_iter().flatten();
             let reference_count: usize = templates.map(|text| text.matches('$').count()).sum();
             if reference_count.max(rule.source_labels.len()) > MAX_REFERENCES_PER_RULE {
-                return Err(format!("there are more than {MAX_REFERENCES_PER_RULE} source labels or groups"));
+                return Err(format!(
+                    "there are more than {MAX_REFERENCES_PER_RULE} source labels or groups"
+                ));
             }
 
             let anchored = format!("^(?s:{})$", rule.regex.as_deref().unwrap_or("(.*)"));
@@ -77,7 +80,8 @@ impl RelabelRules {
         };
 
         let parsed = rules.iter().enumerate().map(|(index, rule)| {
-            parse_rule(rule).map_err(|error| format!("the whole job: in `relabel_configs[{index}]`, {error}"))
+            parse_rule(rule)
+                .map_err(|error| format!("the whole job: in `relabel_configs[{index}]`, {error}"))
         });
         parsed.collect::<Result<_, _>>().map(Self)
     }
@@ -127,7 +131,9 @@ impl RelabelRule {
             }
             Action::LabelMap => {
                 for (name, value) in labels.clone() {
-                    labels.extend(expand_captures(regex, &name, replacement).map(|name| (name, value)));
+                    labels.extend(
+                        expand_captures(regex, &name, replacement).map(|name| (name, value)),
+                    );
                 }
             }
             Action::LabelDrop => labels.retain(|name, _| !regex.is_match(name)),

@@ -112,7 +112,11 @@ spec:
         "module http_2xx: its definition: the exporter's default is used",
         "shop old.example: `relabel_configs` drops it",
     ];
-    assert_imported(&import_documents(&[&parse_yaml(values), &parse_yaml(probe)], super::import), monitors, &report);
+    assert_imported(
+        &import_documents(&[&parse_yaml(values), &parse_yaml(probe)], super::import),
+        monitors,
+        &report,
+    );
 }
 
 #[test]

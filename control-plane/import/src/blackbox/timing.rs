@@ -44,7 +44,11 @@ impl ScrapeTiming {
     pub(super) fn apply_to(self, draft: &mut Draft) {
         let module_timeout = draft.spec.timeout;
         draft.set_interval_and_timeout(self.scrape_interval, self.scrape_timeout);
-        let scrape_timeout = draft.spec.timeout.map_or(DEFAULT_SCRAPE_TIMEOUT, |span| span.0).min(draft.spec.interval.0);
+        let scrape_timeout = draft
+            .spec
+            .timeout
+            .map_or(DEFAULT_SCRAPE_TIMEOUT, |span| span.0)
+            .min(draft.spec.interval.0);
         let max_timeout = Span(scrape_timeout.saturating_sub(TIMEOUT_OFFSET).max(TIMEOUT_MIN));
         draft.spec.timeout = match module_timeout.filter(|timeout| *timeout < max_timeout) {
             None if scrape_timeout == DEFAULT_SCRAPE_TIMEOUT => None,

@@ -51,9 +51,11 @@ pub(super) fn parse(text: &str, max_nodes: usize) -> Result<Vec<Value>, String> 
 
     // JSON has no binary type, so keep `!!binary` values as Base64 strings with an identifying
     // prefix.
-    let documents: Vec<Json> =
-        serde_saphyr::from_multiple_with_options(&text.replace("!!binary ", BINARY_PREFIX), options)
-            .map_err(|error| format_yaml_error(&error))?;
+    let documents: Vec<Json> = serde_saphyr::from_multiple_with_options(
+        &text.replace("!!binary ", BINARY_PREFIX),
+        options,
+    )
+    .map_err(|error| format_yaml_error(&error))?;
     Ok(documents.into_iter().map(|Json(value)| value).collect())
 }
 
@@ -98,6 +100,9 @@ mod tests {
     #[test]
     fn yaml_integer_beyond_64_bits_is_rounded_like_json() {
         let numbers = "[18446744073709552000, -9223372036854776000]";
-        assert_eq!(parse(&format!("# YAML\n{numbers}"), MAX_YAML_NODES), parse(numbers, MAX_YAML_NODES));
+        assert_eq!(
+            parse(&format!("# YAML\n{numbers}"), MAX_YAML_NODES),
+            parse(numbers, MAX_YAML_NODES)
+        );
     }
 }

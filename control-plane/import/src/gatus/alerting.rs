@@ -86,7 +86,8 @@ impl AlertProviders {
                 continue;
             }
 
-            let threshold = |explicit: Option<u32>, fallback| explicit.or(fallback).filter(|count| *count > 0);
+            let threshold =
+                |explicit: Option<u32>, fallback| explicit.or(fallback).filter(|count| *count > 0);
             let failure_threshold = threshold(alert.failure_threshold, default.failure_threshold);
             let success_threshold = threshold(alert.success_threshold, default.success_threshold);
             failure_thresholds.push(failure_threshold.unwrap_or(DEFAULT_FAILURE_THRESHOLD));
@@ -95,14 +96,18 @@ impl AlertProviders {
             let new_channel = channel.clone().filter(|name| !draft.spec.notify.contains(name));
             draft.spec.notify.extend(new_channel);
             if alert.provider_override.is_some() {
-                draft.add_omission(format!("the `provider-override` of its alert `{}`", alert.r#type));
+                draft.add_omission(format!(
+                    "the `provider-override` of its alert `{}`",
+                    alert.r#type
+                ));
             }
         }
 
         if draft.spec.kind != Kind::Heartbeat {
             let policy = &mut draft.spec.policy;
             policy.fail_after = failure_thresholds.into_iter().min().unwrap_or(policy.fail_after);
-            policy.recover_after = success_thresholds.into_iter().min().unwrap_or(policy.recover_after);
+            policy.recover_after =
+                success_thresholds.into_iter().min().unwrap_or(policy.recover_after);
         }
     }
 }

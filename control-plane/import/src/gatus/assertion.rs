@@ -3,7 +3,7 @@
 //! Gatus compares values as strings for `==` and `!=`, and as integers for the other operators. A
 //! missing or null value is not equal to anything.
 
-use super::pattern::{call_argument, parse_choices, glob_to_regex};
+use super::pattern::{call_argument, glob_to_regex, parse_choices};
 use crate::draft::has_variable;
 use serde_json::json;
 
@@ -36,7 +36,9 @@ pub(super) fn to_cel(left: &str, operator: &str, right: &str) -> Option<String> 
     let comparison = equality_expression(&operand, right)?;
     Some(match (operator, operand.guards.join(" && ")) {
         ("==", _) => comparison,
-        (_, guards) if guards.is_empty() && call_argument("pat", right).is_some() => format!("!{comparison}"),
+        (_, guards) if guards.is_empty() && call_argument("pat", right).is_some() => {
+            format!("!{comparison}")
+        }
         (_, guards) if guards.is_empty() => format!("!({comparison})"),
         (_, guards) => format!("!({guards} && {comparison})"),
     })
@@ -55,14 +57,19 @@ pub(super) fn expected_bool(operator: &str, right: &str) -> Option<bool> {
 
 impl Operand {
     fn parse(text: &str) -> Option<Self> {
-        let unguarded =
-            |value: &str, value_type| Some(Self { expression: value.to_owned(), value_type, guards: vec![] });
+        let unguarded = |value: &str, value_type| {
+            Some(Self { expression: value.to_owned(), value_type, guards: vec![] })
+        };
         match (text, call_argument("len", text)) {
             ("[STATUS]", _) => unguarded("response.status", ValueType::Number),
             ("[BODY]", _) => unguarded("response.body.trim()", ValueType::Text),
             (_, Some(inner)) => {
                 let Self { expression, guards, .. } = Self::from_json_path(inner)?;
-                Some(Self { expression: format!("size({expression})"), value_type: ValueType::Number, guards })
+                Some(Self {
+                    expression: format!("size({expression})"),
+                    value_type: ValueType::Number,
+                    guards,
+                })
             }
             _ => Self::from_json_path(text),
         }
@@ -73,7 +80,8 @@ impl Operand {
         let is_path_char = |c: char| c.is_ascii_alphanumeric() || "._-[]".contains(c);
         let path = text.strip_prefix("[BODY]").filter(|path| path.starts_with(['.', '[']))?;
         // Limit the path length, because each segment's guards repeat all preceding segments.
-        let mut rest = Some(path).filter(|path| path.len() <= MAX_PATH_BYTES && path.chars().all(is_path_char))?;
+        let mut rest = Some(path)
+            .filter(|path| path.len() <= MAX_PATH_BYTES && path.chars().all(is_path_char))?;
 
         let mut expression = "response.json()".to_owned();
         let mut guards = Vec::new();
@@ -82,9 +90,10 @@ impl Operand {
             (segment, rest) =
                 rest.split_at(rest[1..].find(['.', '[']).map_or(rest.len(), |offset| offset + 1));
             let (guard, accessor) = match segment.strip_prefix('[') {
-                Some(index) => {
-                    (format!("size({expression}) > {}", index.strip_suffix(']')?), segment.to_owned())
-                }
+                Some(index) => (
+                    format!("size({expression}) > {}", index.strip_suffix(']')?),
+                    segment.to_owned(),
+                ),
                 None if segment.contains('-')
                     || segment[1..].starts_with(|c: char| c.is_ascii_digit()) =>
                 {
@@ -101,7 +110,11 @@ impl Operand {
     }
 
     fn string_expression(&self) -> String {
-        if self.value_type == ValueType::Text { self.expression.clone() } else { format!("string({})", self.expression) }
+        if self.value_type == ValueType::Text {
+            self.expression.clone()
+        } else {
+            format!("string({})", self.expression)
+        }
     }
 }
 
@@ -116,26 +129,33 @@ fn presence_expression(operand: &Operand, must_exist: bool) -> Option<String> {
 
 fn ordering_expression(operand: &Operand, operator: &str, right: &str) -> Option<String> {
     let limit = if has_variable(right) {
-format!("int(double({}))", json!(right))
-} else {
-(right.parse().ok().filter(|limit: &f64| limit.is_finite())? as i64).to_string()
-};
+        format!("int(double({}))", json!(right))
+    } else {
+        (right.parse().ok().filter(|limit: &f64| limit.is_finite())? as i64).to_string()
+    };
     Some(match operand.value_type {
         ValueType::Number => format!("{} {operator} {limit}", operand.expression),
-        ValueType::Text | ValueType::Json => format!("int(double({})) {operator} {limit}", operand.expression),
+        ValueType::Text | ValueType::Json => {
+            format!("int(double({})) {operator} {limit}", operand.expression)
+        }
     })
 }
 
 fn equality_expression(operand: &Operand, right: &str) -> Option<String> {
     if let Some(pattern) = call_argument("pat", right) {
-        return Some(format!("{}.matches({})", operand.string_expression(), json!(glob_to_regex(pattern)?)));
+        return Some(format!(
+            "{}.matches({})",
+            operand.string_expression(),
+            json!(glob_to_regex(pattern)?)
+        ));
     }
     let (value, value_type) = if has_variable(right) {
-(operand.string_expression(), ValueType::Text)
-} else {
-(operand.expression.clone(), operand.value_type)
-};
-    let literal_sets = parse_choices(right).into_iter().map(|choice| matching_literals(choice, value_type));
+        (operand.string_expression(), ValueType::Text)
+    } else {
+        (operand.expression.clone(), operand.value_type)
+    };
+    let literal_sets =
+        parse_choices(right).into_iter().map(|choice| matching_literals(choice, value_type));
     Some(match literal_sets.collect::<Option<Vec<_>>>()?.concat().as_slice() {
         [literal] => format!("{value} == {literal}"),
         alternatives => format!("{value} in [{}]", alternatives.join(", ")),
@@ -145,8 +165,9 @@ fn equality_expression(operand: &Operand, right: &str) -> Option<String> {
 /// Returns the CEL literals of the given type that Gatus would format as `text`.
 fn matching_literals(text: &str, value_type: ValueType) -> Option<Vec<String>> {
     let quoted = json!(text).to_string();
-    let is_number = text.parse().is_ok_and(|number: f64| number.is_finite() && number.to_string() == text)
-        || text.parse().is_ok_and(|number: i64| number.to_string() == text);
+    let is_number =
+        text.parse().is_ok_and(|number: f64| number.is_finite() && number.to_string() == text)
+            || text.parse().is_ok_and(|number: i64| number.to_string() == text);
     match value_type {
         ValueType::Text => Some(vec![quoted]),
         ValueType::Number => is_number.then(|| vec![text.to_owned()]),

@@ -1,7 +1,7 @@
 //! Converts Gatus conditions, such as `[STATUS] == 200`, to monitor settings and assertions.
 
 use super::assertion::{self, expected_bool};
-use super::pattern::{call_argument, parse_choices, substring_pattern, glob_to_regex};
+use super::pattern::{call_argument, glob_to_regex, parse_choices, substring_pattern};
 use crate::draft::{ANY_STATUS, Draft, has_variable};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::expression::Expression;
@@ -44,7 +44,9 @@ pub(super) fn apply_all(conditions: &[String], draft: &mut Draft) {
             draft.pause(&format!("the condition `{condition}`"));
         }
     }
-    if kind == Kind::Dns && !conditions.iter().any(|condition| condition.to_uppercase().contains("[BODY]")) {
+    if kind == Kind::Dns
+        && !conditions.iter().any(|condition| condition.to_uppercase().contains("[BODY]"))
+    {
         draft.note_empty_dns_answer();
     }
 }
@@ -107,9 +109,9 @@ pub(super) fn parse_days(text: &str) -> Option<u32> {
 /// Splits a condition into `(placeholder, operator, value)`, swapping the operands if the
 /// placeholder is on the right. Exactly one side must contain a placeholder.
 pub(super) fn split_condition(condition: &str) -> Option<(String, &'static str, &str)> {
-    let ((left, right), (operator, mirrored)) = OPERATORS
-        .into_iter()
-        .find_map(|operators| Some((condition.split_once(&format!(" {} ", operators.0))?, operators)))?;
+    let ((left, right), (operator, mirrored)) = OPERATORS.into_iter().find_map(|operators| {
+        Some((condition.split_once(&format!(" {} ", operators.0))?, operators))
+    })?;
     match (normalize_placeholder(left.trim()), normalize_placeholder(right.trim())) {
         (Some(left), None) => Some((left, operator, right.trim())),
         (None, Some(right)) => Some((right, mirrored, left.trim())),
@@ -120,9 +122,11 @@ pub(super) fn split_condition(condition: &str) -> Option<(String, &'static str, 
 /// Converts an operand's placeholder to upper case, leaving its path unchanged, so `len([body].a)`
 /// becomes `len([BODY].a)`. Returns `None` if there is no placeholder.
 fn normalize_placeholder(operand: &str) -> Option<String> {
-    let inner = call_argument("len", operand).or_else(|| call_argument("has", operand)).unwrap_or(operand);
+    let inner =
+        call_argument("len", operand).or_else(|| call_argument("has", operand)).unwrap_or(operand);
     let name = &inner[..=inner.find(']')?];
-    let canonical = PLACEHOLDERS.into_iter().find(|canonical| canonical.eq_ignore_ascii_case(name))?;
+    let canonical =
+        PLACEHOLDERS.into_iter().find(|canonical| canonical.eq_ignore_ascii_case(name))?;
     Some(operand.replacen(name, canonical, 1))
 }
 
@@ -150,7 +154,10 @@ fn matching_status_ranges(operator: &str, right: &str) -> Option<Vec<StatusRange
     let mut codes = Vec::<u16>::new();
     match call_argument("pat", right) {
         Some(text) => pattern = Some(Pattern::parse(&glob_to_regex(text)?).ok()?),
-        None => codes = parse_choices(right).iter().map(|code| code.parse().ok()).collect::<Option<_>>()?,
+        None => {
+            codes =
+                parse_choices(right).iter().map(|code| code.parse().ok()).collect::<Option<_>>()?
+        }
     }
     let is_equal = |status: u16| match &pattern {
         Some(pattern) => pattern.is_match(status.to_string().as_bytes()) == Ok(true),

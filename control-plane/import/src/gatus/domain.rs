@@ -34,5 +34,9 @@ pub(super) fn extract_monitor(endpoint: &mut Value) -> Option<Draft> {
 
 fn parse_expiry_condition(condition: &str) -> Option<u32> {
     let (left, operator, right) = split_condition(condition)?;
-    if left == "[DOMAIN_EXPIRATION]" && operator.starts_with('>') { parse_days(right) } else { None }
+    if left == "[DOMAIN_EXPIRATION]" && operator.starts_with('>') {
+        parse_days(right)
+    } else {
+        None
+    }
 }

@@ -12,7 +12,7 @@ mod suite;
 mod tests;
 mod variables;
 
-use super::documents::{self, Document, ConfigSearch, array_items};
+use super::documents::{self, ConfigSearch, Document, array_items};
 use super::draft::Draft;
 use super::imported::{ImportOutput, string_field_or};
 use super::lenient;
@@ -50,8 +50,10 @@ const IGNORED_SERVER_KEYS: [&str; 10] = [
     "web",
 ];
 
-const CONFIG_SEARCH: ConfigSearch =
-    ConfigSearch { marker_keys: &["conditions", "external-endpoints", "alerting"], is_match: is_gatus_config };
+const CONFIG_SEARCH: ConfigSearch = ConfigSearch {
+    marker_keys: &["conditions", "external-endpoints", "alerting"],
+    is_match: is_gatus_config,
+};
 
 /// Returns `true` if `value` looks like a Gatus configuration. Key names alone are not enough,
 /// because Kubernetes also uses `endpoints` and Prometheus uses `alerting`.
@@ -104,8 +106,16 @@ struct EntryImporter<'a> {
 }
 
 impl EntryImporter<'_> {
-    fn add<T: DeserializeOwned>(&mut self, mut entry: Value, convert: fn(T) -> Result<Draft, String>) {
-        let title = format!("{} {}", string_field_or(&entry, "group", ""), string_field_or(&entry, "name", "monitor"));
+    fn add<T: DeserializeOwned>(
+        &mut self,
+        mut entry: Value,
+        convert: fn(T) -> Result<Draft, String>,
+    ) {
+        let title = format!(
+            "{} {}",
+            string_field_or(&entry, "group", ""),
+            string_field_or(&entry, "name", "monitor")
+        );
         let title = title.trim();
         if let Err(error) = variables::rewrite(&mut entry) {
             return self.imported.add_omission(title, error);
@@ -117,7 +127,8 @@ impl EntryImporter<'_> {
             draft
         };
         if domain_monitor.is_none() || !lenient::is_empty(&entry["conditions"]) {
-            self.imported.add_entry(title, &entry, is_ignorable, |parsed| convert(parsed).map(with_alerts));
+            self.imported
+                .add_entry(title, &entry, is_ignorable, |parsed| convert(parsed).map(with_alerts));
         }
         if let Some(domain) = domain_monitor {
             self.imported.add_monitor(&format!("{title} domain"), Ok(with_alerts(domain)));

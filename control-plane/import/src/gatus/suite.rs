@@ -38,7 +38,8 @@ pub(super) fn convert(mut suite: Suite) -> Result<Draft, String> {
     for mut entry in suite.endpoints {
         for_each_string(&mut entry, &mut |text| *text = substitute_context(text, &suite.context));
         let name = string_field_or(&entry, "name", "step");
-        let stored: BTreeMap<String, String> = lenient::from_value(&entry["store"]).unwrap_or_default();
+        let stored: BTreeMap<String, String> =
+            lenient::from_value(&entry["store"]).unwrap_or_default();
         suite.context.extend(stored.keys().map(|key| (key.clone(), format!("{{{{{key}}}}}"))));
         add_step(&name, &entry, &stored, &mut draft)
             .map_err(|error| format!("the whole suite, because of `{name}`: {error}"))?;
@@ -54,7 +55,9 @@ fn substitute_context(text: &str, context: &BTreeMap<String, String>) -> String 
     for piece in pieces {
         let end = piece.find(|c: char| !c.is_alphanumeric() && !"_-".contains(c));
         let (key, rest) = piece.split_at(end.unwrap_or(piece.len()));
-        output += &context.get(key).map_or(format!("{CONTEXT_PREFIX}{piece}"), |value| format!("{value}{rest}"));
+        output += &context
+            .get(key)
+            .map_or(format!("{CONTEXT_PREFIX}{piece}"), |value| format!("{value}{rest}"));
     }
     output
 }
@@ -93,7 +96,10 @@ fn add_step(
     assert.extend(expect.latency.map(|limit| format!("phases.total < {}", limit.as_millis())));
     let mut captures = BTreeMap::new();
     for (key, source) in stored {
-        captures.insert(key, assertion::placeholder_to_cel(source).ok_or(format!("it stores `{source}`"))?);
+        captures.insert(
+            key,
+            assertion::placeholder_to_cel(source).ok_or(format!("it stores `{source}`"))?,
+        );
     }
 
     if flow.spec.target.is_empty() {

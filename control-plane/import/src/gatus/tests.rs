@@ -37,7 +37,11 @@ fn simple_conditions_convert_to_expect_fields() {
         ("[CERTIFICATE_EXPIRATION] > 48h", "certificate_days", json!(2)),
         ("[BODY] == pat(*ok*)", "body", json!("ok")),
     ] {
-        assert_eq!(json!(import_condition(condition).monitors[0].spec.expect)[field], value, "{condition}");
+        assert_eq!(
+            json!(import_condition(condition).monitors[0].spec.expect)[field],
+            value,
+            "{condition}"
+        );
     }
 }
 
@@ -70,8 +74,16 @@ fn converted_assertions_match_gatus_semantics() {
         ("[STATUS]", "${FIVE}", "", false),
         ("[STATUS]", "any(${FIVE}, 200)", "", true),
     ] {
-        assert_eq!(condition_passes(&format!("{left} == {right}"), body), is_equal, "{left} == {right}");
-        assert_eq!(condition_passes(&format!("{left} != {right}"), body), !is_equal, "{left} != {right}");
+        assert_eq!(
+            condition_passes(&format!("{left} == {right}"), body),
+            is_equal,
+            "{left} == {right}"
+        );
+        assert_eq!(
+            condition_passes(&format!("{left} != {right}"), body),
+            !is_equal,
+            "{left} != {right}"
+        );
     }
 
     for (condition, expected) in [
@@ -196,7 +208,10 @@ suites:
         panic!("{:?}", imported.omissions)
     };
     assert_eq!((domain.spec.target.as_str(), domain.spec.domain.expect_days), ("a.example", 10));
-    assert_eq!((heartbeat.spec.kind, json!(heartbeat.spec.interval)), (Kind::Heartbeat, json!("2h")));
+    assert_eq!(
+        (heartbeat.spec.kind, json!(heartbeat.spec.interval)),
+        (Kind::Heartbeat, json!("2h"))
+    );
     let steps = json!(flow.spec.flow.steps);
     assert_eq!([&steps[0]["path"], &steps[1]["path"]], ["/tea", "/{{id}}"]);
     assert_eq!(steps[0]["take"]["id"], r#"response.json()["order-id"]"#);

@@ -59,17 +59,21 @@ impl Bundle {
     /// Adds a file's contents to the bundle, or records the error from reading it.
     pub fn add(&mut self, location: &Url, content: Result<Vec<u8>>) -> Result<()> {
         self.total_bytes += content.as_ref().map_or(0, Vec::len);
-        ensure!(self.total_bytes <= MAX_BUNDLE_BYTES, "the document and its files have more than {MAX_BUNDLE_BYTES} bytes");
+        ensure!(
+            self.total_bytes <= MAX_BUNDLE_BYTES,
+            "the document and its files have more than {MAX_BUNDLE_BYTES} bytes"
+        );
         ensure!(self.seen.len() <= MAX_FILES, "the document refers to more than {MAX_FILES} files");
 
         let content = content.map_err(|error| error.to_string());
-        let file = content.and_then(|content| match parse(&decode_text(&content), MAX_DOCUMENT_NODES) {
-            Ok(mut value) if value.is_object() || value.is_array() => {
-                self.rewrite_references(&mut value, location);
-                Ok(value)
-            }
-            _ => Err("it is neither YAML nor JSON".to_owned()),
-        });
+        let file =
+            content.and_then(|content| match parse(&decode_text(&content), MAX_DOCUMENT_NODES) {
+                Ok(mut value) if value.is_object() || value.is_array() => {
+                    self.rewrite_references(&mut value, location);
+                    Ok(value)
+                }
+                _ => Err("it is neither YAML nor JSON".to_owned()),
+            });
         self.files.insert(self.relative_name(location), file.unwrap_or_else(Value::String));
         Ok(())
     }
@@ -131,10 +135,8 @@ impl Bundle {
             let is_same_origin = location.origin() == self.location.origin();
             return (!is_same_origin).then_some("it is not at the origin of the document");
         }
-        let is_in_root_dir = self
-            .location
-            .join(".")
-            .is_ok_and(|dir| location.as_str().starts_with(dir.as_str()));
+        let is_in_root_dir =
+            self.location.join(".").is_ok_and(|dir| location.as_str().starts_with(dir.as_str()));
         (!is_in_root_dir).then_some("it is not a file below the folder of the document")
     }
 
@@ -159,8 +161,7 @@ mod tests {
             "https://b.example/c",
             "#/d",
         ];
-        let text =
-            serde_json::json!({ "all": references.map(|reference| serde_json::json!({ "$ref": reference })) });
+        let text = serde_json::json!({ "all": references.map(|reference| serde_json::json!({ "$ref": reference })) });
         let requested_files = |location: &str| {
             let mut bundle =
                 Bundle::new(text.to_string().as_bytes(), location.parse().expect("a URL"))
@@ -168,9 +169,12 @@ mod tests {
             BTreeSet::from_iter(std::iter::from_fn(|| bundle.next_file().map(String::from)))
         };
 
-        assert_eq!(requested_files("file:///work/api.yaml"), ["file:///work/a/b.yaml".to_owned()].into());
-        let same_origin =
-            ["v1/a/b.yaml", "up.yaml", "etc/passwd"].map(|path| format!("https://a.example/{path}"));
+        assert_eq!(
+            requested_files("file:///work/api.yaml"),
+            ["file:///work/a/b.yaml".to_owned()].into()
+        );
+        let same_origin = ["v1/a/b.yaml", "up.yaml", "etc/passwd"]
+            .map(|path| format!("https://a.example/{path}"));
         assert_eq!(requested_files("https://a.example/v1/api.yaml"), same_origin.into());
     }
 }

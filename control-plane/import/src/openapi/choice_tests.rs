@@ -35,15 +35,19 @@ fn operations_are_selected_by_tag_path_and_id() {
         ("{ paths: ['/orders/*'], operations: [bye] }", "bye orders-id"),
         ("exclude: [live, '/orders/{id}']", "orders"),
     ] {
-        let names: Vec<_> =
-            import(&parse_yaml(SHOP_SPEC), options).monitors().map(|monitor| monitor.name[2..].to_owned()).collect();
+        let names: Vec<_> = import(&parse_yaml(SHOP_SPEC), options)
+            .monitors()
+            .map(|monitor| monitor.name[2..].to_owned())
+            .collect();
         assert_eq!(names.join(" "), expected, "{options}");
     }
 }
 
 #[test]
 fn bearer_token_is_preferred_unless_scheme_is_specified() {
-    let http = |options| resource::from_monitor(&import(&parse_yaml(SHOP_SPEC), options).monitors[1])["http"].clone();
+    let http = |options| {
+        resource::from_monitor(&import(&parse_yaml(SHOP_SPEC), options).monitors[1])["http"].clone()
+    };
     assert_eq!(http("{}"), json!({ "auth": { "bearer": "${API_A_TOKEN}" } }));
     assert_eq!(
         http("credentials: Cookie"),
@@ -62,7 +66,8 @@ fn warns_about_examples_unused_filters_and_credentials() {
 
 #[test]
 fn finds_document_embedded_in_config_map() {
-    let config_map = json!({ "kind": "ConfigMap", "data": { "api.json": parse_yaml(SHOP_SPEC).to_string() } });
+    let config_map =
+        json!({ "kind": "ConfigMap", "data": { "api.json": parse_yaml(SHOP_SPEC).to_string() } });
     assert_eq!(extract_document(config_map), parse_yaml(SHOP_SPEC));
     let gatus =
         json!({ "endpoints": [{ "url": "https://a.example", "conditions": ["[STATUS] == 200"] }] });

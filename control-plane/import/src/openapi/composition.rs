@@ -1,6 +1,6 @@
 //! Inspects schemas that are composed using `allOf` and `$ref`.
 
-use super::document::{Document, object_entries, array_items};
+use super::document::{Document, array_items, object_entries};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -12,7 +12,8 @@ fn composed_schemas<'a>(document: Document<'a>, schema: &'a Value) -> Vec<&'a Va
     let mut parts = vec![schema];
     let mut next = 0;
     while let Some(&part) = parts.get(next) {
-        let referenced = part["$ref"].as_str().and_then(|reference| document.lookup_reference(reference).ok());
+        let referenced =
+            part["$ref"].as_str().and_then(|reference| document.lookup_reference(reference).ok());
         let remaining = MAX_COMPOSED_SCHEMAS - parts.len();
         parts.extend(referenced.into_iter().chain(array_items(&part["allOf"])).take(remaining));
         next += 1;
@@ -21,8 +22,13 @@ fn composed_schemas<'a>(document: Document<'a>, schema: &'a Value) -> Vec<&'a Va
 }
 
 /// Returns the names of the `writeOnly` properties, which never appear in responses.
-pub(super) fn write_only_properties<'a>(document: Document<'a>, schema: &'a Value) -> BTreeSet<&'a str> {
-    let is_write_only = |property| composed_schemas(document, property).iter().any(|part| part["writeOnly"] == true);
+pub(super) fn write_only_properties<'a>(
+    document: Document<'a>,
+    schema: &'a Value,
+) -> BTreeSet<&'a str> {
+    let is_write_only = |property| {
+        composed_schemas(document, property).iter().any(|part| part["writeOnly"] == true)
+    };
     let parts = composed_schemas(document, schema);
     let properties = parts.into_iter().flat_map(|part| object_entries(&part["properties"]));
     properties.filter(|(_, property)| is_write_only(property)).map(|(name, _)| name).collect()
@@ -31,5 +37,7 @@ pub(super) fn write_only_properties<'a>(document: Document<'a>, schema: &'a Valu
 /// Returns `true` if any of `branches` includes `parent`, which would send a validator into an
 /// infinite loop.
 pub(super) fn is_circular(document: Document<'_>, parent: &Value, branches: &Value) -> bool {
-    array_items(branches).flat_map(|branch| composed_schemas(document, branch)).any(|part| std::ptr::eq(part, parent))
+    array_items(branches)
+        .flat_map(|branch| composed_schemas(document, branch))
+        .any(|part| std::ptr::eq(part, parent))
 }

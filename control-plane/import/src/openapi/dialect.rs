@@ -24,7 +24,11 @@ pub(super) struct SchemaSupport {
 
 impl SchemaSupport {
     pub(super) fn new(validate_formats: bool) -> Self {
-        Self { validate_formats, pattern_cache: BTreeMap::new(), unsupported_formats: BTreeSet::new() }
+        Self {
+            validate_formats,
+            pattern_cache: BTreeMap::new(),
+            unsupported_formats: BTreeSet::new(),
+        }
     }
 
     pub(super) fn supports_pattern(&mut self, pattern: &str) -> bool {

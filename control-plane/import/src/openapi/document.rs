@@ -63,7 +63,8 @@ pub(crate) fn extract_document(root: Value) -> Value {
         return root;
     }
     let outer = documents::Document { value: root, ..Default::default() };
-    let matches = ConfigSearch { marker_keys: &["paths"], is_match }.find_all(&outer, &mut ImportOutput::default());
+    let matches = ConfigSearch { marker_keys: &["paths"], is_match }
+        .find_all(&outer, &mut ImportOutput::default());
     matches.into_iter().next().unwrap_or(outer.value)
 }
 
@@ -101,12 +102,13 @@ pub(super) fn object_entries(value: &Value) -> impl Iterator<Item = (&str, &Valu
 impl<'a> Document<'a> {
     pub(super) fn new(root: &'a Value) -> Result<Self> {
         // Convert the version to a string first, because YAML parses an unquoted `2.0` as a number.
-        let version = match (to_unquoted_string(&root["openapi"]), to_unquoted_string(&root["swagger"])) {
-            (openapi, _) if openapi == "3" || openapi.starts_with("3.0") => Version::OpenApi30,
-            (openapi, _) if openapi.starts_with("3.") => Version::OpenApi31,
-            (_, swagger) if swagger == "2" || swagger.starts_with("2.0") => Version::Swagger2,
-            _ => bail!("the document must have `swagger: \"2.0\"`, or `openapi` 3.0 or 3.1"),
-        };
+        let version =
+            match (to_unquoted_string(&root["openapi"]), to_unquoted_string(&root["swagger"])) {
+                (openapi, _) if openapi == "3" || openapi.starts_with("3.0") => Version::OpenApi30,
+                (openapi, _) if openapi.starts_with("3.") => Version::OpenApi31,
+                (_, swagger) if swagger == "2" || swagger.starts_with("2.0") => Version::Swagger2,
+                _ => bail!("the document must have `swagger: \"2.0\"`, or `openapi` 3.0 or 3.1"),
+            };
         Ok(Self { root, version })
     }
 
@@ -116,7 +118,8 @@ impl<'a> Document<'a> {
         let Some(pointer) = reference.strip_prefix('#') else {
             return Err(format!("`{reference}` is in another file, which is not read"));
         };
-        let decoded = percent_decode(pointer).and_then(|pointer| self.lookup_pointer(&pointer, &mut 0));
+        let decoded =
+            percent_decode(pointer).and_then(|pointer| self.lookup_pointer(&pointer, &mut 0));
         let target = decoded.or_else(|| self.lookup_pointer(pointer, &mut 0));
         let Some(file_pointer) = pointer.strip_prefix(&format!("/{FILES_KEY}/")) else {
             return target.ok_or_else(|| format!("`{reference}` is not in the document"));
@@ -136,12 +139,15 @@ impl<'a> Document<'a> {
         let mut value = self.root;
         for segment in pointer.strip_prefix('/').map(|path| path.split('/')).into_iter().flatten() {
             let segment = unescape_segment(segment);
-            let child =
-                |parent: &'a Value| parent.get(&segment).or_else(|| parent.get(segment.parse::<usize>().ok()?));
+            let child = |parent: &'a Value| {
+                parent.get(&segment).or_else(|| parent.get(segment.parse::<usize>().ok()?))
+            };
             while child(value).is_none() && *hops < MAX_REFERENCE_HOPS {
                 *hops += 1;
-                value =
-                    self.lookup_pointer(&percent_decode(value["$ref"].as_str()?.strip_prefix('#')?)?, hops)?;
+                value = self.lookup_pointer(
+                    &percent_decode(value["$ref"].as_str()?.strip_prefix('#')?)?,
+                    hops,
+                )?;
             }
             value = child(value)?;
         }
@@ -160,8 +166,9 @@ impl<'a> Document<'a> {
     /// Lists all operations by path, recording an omission for any path that can't be resolved.
     pub(super) fn operations(self, imported: &mut ImportOutput) -> Vec<Operation<'a>> {
         let mut operations = Vec::new();
-        let paths =
-            self.resolve(&self.root["paths"]).map_err(|error| imported.add_omission("paths", error));
+        let paths = self
+            .resolve(&self.root["paths"])
+            .map_err(|error| imported.add_omission("paths", error));
         for (path, item) in object_entries(paths.unwrap_or(&Value::Null)) {
             let item = match self.resolve(item) {
                 _ if path.starts_with("x-") => continue,
@@ -170,9 +177,13 @@ impl<'a> Document<'a> {
                 _ if !path.starts_with('/') => Err("a path must begin with /".to_owned()),
                 item => item,
             };
-            let Ok(path_item) = item.map_err(|error| imported.add_omission(path, error)) else { continue };
+            let Ok(path_item) = item.map_err(|error| imported.add_omission(path, error)) else {
+                continue;
+            };
 
-            for (method, fields) in METHODS.into_iter().filter_map(|name| Some((name, path_item.get(name)?))) {
+            for (method, fields) in
+                METHODS.into_iter().filter_map(|name| Some((name, path_item.get(name)?)))
+            {
                 let operation = Operation { method, path, path_item, fields };
                 match self.resolve(fields) {
                     Ok(fields) => operations.push(Operation { fields, ..operation }),

@@ -1,6 +1,6 @@
 //! Finds a value for a parameter from its examples, its default or its only allowed value.
 
-use super::document::{Document, object_entries, array_items, to_unquoted_string};
+use super::document::{Document, array_items, object_entries, to_unquoted_string};
 use serde_json::{Value, json};
 
 /// Maximum depth of nested schemas to search.
@@ -9,7 +9,8 @@ const MAX_DEPTH: usize = 8;
 pub(super) fn find_value(document: Document<'_>, parameter: &Value) -> Option<Value> {
     // A parameter defined with `content` is serialised as a single string, regardless of its type.
     if let Some((_, media)) = object_entries(&parameter["content"]).next() {
-        let value = search(document, parameter, MAX_DEPTH).or_else(|| search(document, media, MAX_DEPTH));
+        let value =
+            search(document, parameter, MAX_DEPTH).or_else(|| search(document, media, MAX_DEPTH));
         return value.map(|value| json!(to_unquoted_string(&value)));
     }
     search(document, parameter, MAX_DEPTH)
@@ -21,14 +22,16 @@ pub(super) fn is_known_valid(document: Document<'_>, parameter: &Value) -> bool 
     let schema = document.resolve(&parameter["schema"]).unwrap_or(&Value::Null);
     let keyword = |key: &str| parameter.get(key).or_else(|| schema.get(key));
     keyword("enum").or(keyword("const")).is_some()
-        || keyword("default").is_some_and(|default| find_value(document, parameter).as_ref() == Some(default))
+        || keyword("default")
+            .is_some_and(|default| find_value(document, parameter).as_ref() == Some(default))
 }
 
 /// Searches a parameter or schema for a usable value. Both are handled alike, because Swagger 2.0
 /// puts schema keywords directly on parameters.
 fn search(document: Document<'_>, fields: &Value, depth: usize) -> Option<Value> {
     let depth = depth.checked_sub(1)?;
-    let named_examples = object_entries(&fields["examples"]).filter_map(|(_, example)| document.resolve(example).ok());
+    let named_examples = object_entries(&fields["examples"])
+        .filter_map(|(_, example)| document.resolve(example).ok());
     let direct_value = [&fields["example"], &fields["x-example"]]
         .into_iter()
         .chain(named_examples.map(|example| &example["value"]))
@@ -43,7 +46,8 @@ fn search(document: Document<'_>, fields: &Value, depth: usize) -> Option<Value>
     if let Some(item) = fields.get("items") {
         return search(document, item, depth).map(|item| json!([item]));
     }
-    let referenced = fields["$ref"].as_str().and_then(|reference| document.lookup_reference(reference).ok());
+    let referenced =
+        fields["$ref"].as_str().and_then(|reference| document.lookup_reference(reference).ok());
     let inner = fields.get("schema").or(referenced).or_else(|| fields["allOf"].get(0));
     search(document, inner?, depth)
 }

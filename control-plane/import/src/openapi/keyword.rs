@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 
 const JSON_TYPES: [&str; 7] = ["array", "boolean", "integer", "null", "number", "object", "string"];
 /// Keywords that can reject null even if `type` allows it.
-const NULL_REJECTING_KEYWORDS: [&str; 7] = ["$ref", "allOf", "anyOf", "const", "if", "not", "oneOf"];
+const NULL_REJECTING_KEYWORDS: [&str; 7] =
+    ["$ref", "allOf", "anyOf", "const", "if", "not", "oneOf"];
 
 /// Returns the schema's own validation keywords, excluding subschemas. `write_only` properties are
 /// made optional, because responses omit them.
@@ -24,7 +25,8 @@ pub(super) fn translate_constraints(
         "required" => translate_required(value, write_only),
         "dependentRequired" => {
             let lists = value.as_object()?.iter();
-            let lists = lists.filter_map(|(name, list)| Some((name, translate_required(list, write_only)?)));
+            let lists = lists
+                .filter_map(|(name, list)| Some((name, translate_required(list, write_only)?)));
             Some(lists.collect())
         }
         "minimum" | "maximum" | "exclusiveMinimum" | "exclusiveMaximum" => {
@@ -37,7 +39,8 @@ pub(super) fn translate_constraints(
         _ => None,
     };
 
-    let translated = schema.iter().filter_map(|(key, value)| Some((key.clone(), translate(key, value)?)));
+    let translated =
+        schema.iter().filter_map(|(key, value)| Some((key.clone(), translate(key, value)?)));
     let mut constraints: Map<String, Value> = translated.collect();
     for (flag, bound) in [("exclusiveMinimum", "minimum"), ("exclusiveMaximum", "maximum")] {
         if schema.get(flag) == Some(&Value::Bool(true))
@@ -59,14 +62,16 @@ fn translate_type(value: &Value) -> Option<Value> {
     match value {
         Value::String(_) => to_json_type(value).map(Value::from),
         _ => {
-            let types: BTreeSet<&str> = array_items(value).map(to_json_type).collect::<Option<_>>()?;
+            let types: BTreeSet<&str> =
+                array_items(value).map(to_json_type).collect::<Option<_>>()?;
             (!types.is_empty()).then(|| json!(types))
         }
     }
 }
 
 fn translate_required(list: &Value, write_only: &BTreeSet<&str>) -> Option<Value> {
-    let names = array_items(list).filter_map(Value::as_str).filter(|name| !write_only.contains(name));
+    let names =
+        array_items(list).filter_map(Value::as_str).filter(|name| !write_only.contains(name));
     let names: BTreeSet<&str> = names.collect();
     (!names.is_empty()).then(|| json!(names))
 }
@@ -119,8 +124,14 @@ mod tests {
     #[test]
     fn nullable_schemas_accept_null() {
         let enum_schema = translate(&json!({ "type": "string", "enum": ["a"] }));
-        assert_eq!(make_nullable(enum_schema), json!({ "type": ["string", "null"], "enum": ["a", null] }));
+        assert_eq!(
+            make_nullable(enum_schema),
+            json!({ "type": ["string", "null"], "enum": ["a", null] })
+        );
         let const_schema = translate(&json!({ "const": 1 }));
-        assert_eq!(make_nullable(const_schema), json!({ "anyOf": [{ "type": "null" }, { "const": 1 }] }));
+        assert_eq!(
+            make_nullable(const_schema),
+            json!({ "anyOf": [{ "type": "null" }, { "const": 1 }] })
+        );
     }
 }

@@ -47,7 +47,7 @@ use serde_json::Value;
 use server::ServerSelector;
 use url::Url;
 
-pub use bundle::{MAX_BUNDLE_BYTES, Bundle};
+pub use bundle::{Bundle, MAX_BUNDLE_BYTES};
 pub(crate) use document::{extract_document, parse};
 pub use options::{Options, base_url};
 pub use server::BaseUrlError;
@@ -84,27 +84,43 @@ pub(crate) fn convert_into(
 ) -> Result<ImportOutput> {
     let document = Document::new(root)?;
     let operations = document.operations(&mut imported);
-    ensure!(operations.len() <= MAX_OPERATIONS, "the document has more than {MAX_OPERATIONS} operations");
+    ensure!(
+        operations.len() <= MAX_OPERATIONS,
+        "the document has more than {MAX_OPERATIONS} operations"
+    );
 
-    let (get_operations, other_operations): (Vec<_>, Vec<_>) = operations.iter().partition(|operation| operation.method == "get");
+    let (get_operations, other_operations): (Vec<_>, Vec<_>) =
+        operations.iter().partition(|operation| operation.method == "get");
     let mut importer = Importer {
         document,
         options,
-        servers: ServerSelector::new(document, (options.base_url.as_deref(), location), &get_operations)?,
+        servers: ServerSelector::new(
+            document,
+            (options.base_url.as_deref(), location),
+            &get_operations,
+        )?,
         values: ParameterValues::new(&options.values),
         dialect: SchemaSupport::new(!options.no_formats),
         credentials: CredentialSelector::new(document, options.credentials.as_deref())?,
         prefix: imported.choose_prefix(options.prefix.as_deref(), title(root)),
     };
 
-    for operation in other_operations.into_iter().filter(|operation| selection::is_selected(options, operation)) {
+    for operation in
+        other_operations.into_iter().filter(|operation| selection::is_selected(options, operation))
+    {
         imported.add_omission(&operation.title(), "only GET operations are imported");
     }
     // Generate names for all GET operations before filtering, so that names don't depend on the
     // selection.
-    for (operation, name) in get_operations.iter().zip(name::monitor_names(&importer.prefix, &get_operations)) {
+    for (operation, name) in
+        get_operations.iter().zip(name::monitor_names(&importer.prefix, &get_operations))
+    {
         if selection::is_selected(options, operation) {
-            imported.add_named_monitor(&name, &operation.title(), importer.convert_operation(operation));
+            imported.add_named_monitor(
+                &name,
+                &operation.title(),
+                importer.convert_operation(operation),
+            );
         }
     }
 
@@ -115,9 +131,12 @@ pub(crate) fn convert_into(
         imported.warn(&selector, "it matches no operation");
     }
     let warnings = importer.servers.warning().into_iter().map(|message| ("the server", message));
-    let warnings =
-        warnings.chain(importer.credentials.warnings.into_iter().map(|message| ("the credentials", message)));
-    for (topic, message) in warnings.chain(importer.dialect.warning().map(|warning| ("the schemas", warning))) {
+    let warnings = warnings.chain(
+        importer.credentials.warnings.into_iter().map(|message| ("the credentials", message)),
+    );
+    for (topic, message) in
+        warnings.chain(importer.dialect.warning().map(|warning| ("the schemas", warning)))
+    {
         imported.warn(topic, message);
     }
     Ok(imported)
@@ -127,12 +146,14 @@ impl<'a> Importer<'a> {
     fn convert_operation(&mut self, operation: &Operation<'a>) -> Result<Draft, String> {
         selection::ensure_importable(self.options, operation)?;
         let document = self.document;
-        let mut request = RequestBuilder::new(self.servers.base_url_for(operation)?, operation.path);
+        let mut request =
+            RequestBuilder::new(self.servers.base_url_for(operation)?, operation.path);
         let mut draft = Draft::new(Kind::Http, "");
 
         self.credentials.apply(operation, &self.prefix, &mut request, &mut draft)?;
         parameter::add_to_request(document, operation, &mut self.values, &mut request, &mut draft)?;
-        let response_schema = response::apply_expectations(document, operation, &mut request, &mut draft)?;
+        let response_schema =
+            response::apply_expectations(document, operation, &mut request, &mut draft)?;
         if self.options.no_content_type {
             draft.spec.warn.headers.clear();
         }

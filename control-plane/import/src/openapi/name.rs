@@ -12,7 +12,12 @@ pub(super) fn monitor_names(prefix: &str, operations: &[&Operation<'_>]) -> Vec<
         "/" => format!("{prefix}-root"),
         text => format!("{prefix}-{}", to_kebab_case(text)),
     };
-    make_unique(&operations.iter().map(|operation| (base_name(operation), operation.path)).collect::<Vec<_>>())
+    make_unique(
+        &operations
+            .iter()
+            .map(|operation| (base_name(operation), operation.path))
+            .collect::<Vec<_>>(),
+    )
 }
 
 #[cfg(test)]
@@ -41,7 +46,8 @@ mod tests {
     fn long_and_duplicate_names_are_unique_and_order_independent() {
         let long_path_a = format!("/{}/1", "a".repeat(80));
         let long_path_b = format!("/{}/2", "a".repeat(80));
-        let mut operations = [&long_path_a, &long_path_b, "/a-b", "/a/b"].map(|path| (path, json!({})));
+        let mut operations =
+            [&long_path_a, &long_path_b, "/a-b", "/a/b"].map(|path| (path, json!({})));
         let original_names = names(&operations);
         assert_eq!(BTreeSet::from_iter(&original_names).len(), operations.len());
         assert!(original_names.iter().all(|name| name.len() <= MAX_NAME_LEN), "{original_names:?}");

@@ -21,12 +21,20 @@ impl<'a> ParameterValues<'a> {
     }
 
     pub(super) fn unused(&self) -> impl Iterator<Item = &str> {
-        self.overrides.iter().map(|(name, _)| name.as_str()).filter(|name| !self.used.contains(name))
+        self.overrides
+            .iter()
+            .map(|(name, _)| name.as_str())
+            .filter(|name| !self.used.contains(name))
     }
 
     /// Looks up a parameter's value and marks it as used. An operation-specific value takes
     /// precedence over a global one, and `${NAME}` is preserved as a variable reference.
-    fn lookup(&mut self, operation: &Operation<'_>, name: &str, draft: &mut Draft) -> Option<Value> {
+    fn lookup(
+        &mut self,
+        operation: &Operation<'_>,
+        name: &str,
+        draft: &mut Draft,
+    ) -> Option<Value> {
         let overrides = self.overrides;
         let find = |name: &str| overrides.iter().rfind(|(key, _)| key == name);
         let candidates = [operation.id().and_then(|id| find(&format!("{id}.{name}"))), find(name)];
@@ -52,7 +60,8 @@ pub(super) fn add_to_request(
         let parameter = parameters.get(&("path", name.as_str())).copied().unwrap_or(&Value::Null);
         let value = values.lookup(operation, &name, draft);
         from_examples.extend(
-            (value.is_none() && !example::is_known_valid(document, parameter)).then(|| name.clone()),
+            (value.is_none() && !example::is_known_valid(document, parameter))
+                .then(|| name.clone()),
         );
         let value = value.or_else(|| example::find_value(document, parameter));
         // Reject empty and dot segments, which would change the request path.
@@ -65,7 +74,9 @@ pub(super) fn add_to_request(
 
     for (&(location, name), parameter) in &parameters {
         let Some(location) = ParameterLocation::parse(location) else { continue };
-        let is_header = |header: &str| location == ParameterLocation::Header && name.eq_ignore_ascii_case(header);
+        let is_header = |header: &str| {
+            location == ParameterLocation::Header && name.eq_ignore_ascii_case(header)
+        };
         let is_authorization = is_header("authorization");
         let has_credentials = request.get(location, name).is_some()
             || (is_authorization && draft.spec.http.auth.is_some());
@@ -77,19 +88,26 @@ pub(super) fn add_to_request(
         // Never use an example for `Authorization`, because example credentials are not real.
         let example = || example::find_value(document, parameter).filter(|_| !is_authorization);
         let value = values.lookup(operation, name, draft);
-        let is_id =
-            matches!(crate::name::to_kebab_case(name).rsplit('-').next(), Some("id" | "ids" | "uuid"));
-        if value.is_none() && is_required && is_id && !example::is_known_valid(document, parameter) {
+        let is_id = matches!(
+            crate::name::to_kebab_case(name).rsplit('-').next(),
+            Some("id" | "ids" | "uuid")
+        );
+        if value.is_none() && is_required && is_id && !example::is_known_valid(document, parameter)
+        {
             from_examples.push(name.to_owned());
         }
 
         match value.or_else(|| is_required.then(example).flatten()) {
             Some(value) if location == ParameterLocation::Query => {
-                for (name, value) in style::serialize_query(document.version, parameter, name, &value) {
+                for (name, value) in
+                    style::serialize_query(document.version, parameter, name, &value)
+                {
                     request.add(location, name, value);
                 }
             }
-            Some(value) => request.add(location, name.to_owned(), style::serialize_header(parameter, &value)),
+            Some(value) => {
+                request.add(location, name.to_owned(), style::serialize_header(parameter, &value))
+            }
             None if !is_required || is_header("accept") || is_header("content-type") => {}
             None => missing.push(name.to_owned()),
         }
@@ -102,7 +120,10 @@ pub(super) fn add_to_request(
         names.iter().map(|name| format!("--value {name}=VALUE")).collect::<Vec<_>>().join(" ")
     };
     if !missing.is_empty() {
-        return Err(format!("a required parameter has no known value. Add {}", suggest_flags(&missing)));
+        return Err(format!(
+            "a required parameter has no known value. Add {}",
+            suggest_flags(&missing)
+        ));
     }
     if !from_examples.is_empty() {
         let message = "it asks for the document's example, which may not exist";
@@ -120,15 +141,29 @@ fn declared_parameters<'a>(
     operation: &Operation<'a>,
 ) -> Result<Parameters<'a>, String> {
     let mut parameters = Parameters::new();
-    for parameter in array_items(&operation.path_item["parameters"]).chain(array_items(&operation.fields["parameters"])) {
-        let parameter = document.resolve(parameter).map_err(|error| format!("a parameter is unknown: {error}"))?;
-        parameters.extend(parameter["in"].as_str().zip(parameter["name"].as_str()).map(|key| (key, parameter)));
+    for parameter in array_items(&operation.path_item["parameters"])
+        .chain(array_items(&operation.fields["parameters"]))
+    {
+        let parameter = document
+            .resolve(parameter)
+            .map_err(|error| format!("a parameter is unknown: {error}"))?;
+        parameters.extend(
+            parameter["in"].as_str().zip(parameter["name"].as_str()).map(|key| (key, parameter)),
+        );
     }
     Ok(parameters)
 }
 
-fn needs_body(document: Document<'_>, operation: &Operation<'_>, parameters: &Parameters<'_>) -> bool {
-    let body_parameters = parameters.iter().filter(|((location, _), _)| matches!(*location, "body" | "formData"));
+fn needs_body(
+    document: Document<'_>,
+    operation: &Operation<'_>,
+    parameters: &Parameters<'_>,
+) -> bool {
+    let body_parameters =
+        parameters.iter().filter(|((location, _), _)| matches!(*location, "body" | "formData"));
     let body = document.resolve(&operation.fields["requestBody"]).ok();
-    body_parameters.map(|(_, parameter)| *parameter).chain(body).any(|body| body["required"] == true)
+    body_parameters
+        .map(|(_, parameter)| *parameter)
+        .chain(body)
+        .any(|body| body["required"] == true)
 }

@@ -60,7 +60,9 @@ impl RequestBuilder {
         let matches_name = |(key, _): &&(String, String)| key == name;
         let value = match location {
             ParameterLocation::Query => &self.query.iter().find(matches_name)?.1,
-            ParameterLocation::Header => self.headers.iter().find(|header| header.0.eq_ignore_ascii_case(name))?.1,
+            ParameterLocation::Header => {
+                self.headers.iter().find(|header| header.0.eq_ignore_ascii_case(name))?.1
+            }
             ParameterLocation::Cookie => &self.cookies.iter().find(matches_name)?.1,
         };
         Some(value)

@@ -1,7 +1,7 @@
 //! Derives the expected status codes, content types and schema from an operation's successful
 //! responses.
 
-use super::document::{Document, Operation, Version, object_entries, array_items};
+use super::document::{Document, Operation, Version, array_items, object_entries};
 use super::request::{ParameterLocation, RequestBuilder};
 use crate::draft::Draft;
 use hyperverge_protocol::monitor::StatusRange;
@@ -33,9 +33,15 @@ pub(super) fn apply_expectations(
             &Value::Null
         });
         let representations = response_bodies(document, operation, response);
-        if !representations.is_empty() && representations.iter().all(|body| base_media_type(body) == "text/event-stream") {
+        if !representations.is_empty()
+            && representations.iter().all(|body| base_media_type(body) == "text/event-stream")
+        {
             draft.spec.http.stream = true;
-            request.add(ParameterLocation::Header, "Accept".to_owned(), "text/event-stream".to_owned());
+            request.add(
+                ParameterLocation::Header,
+                "Accept".to_owned(),
+                "text/event-stream".to_owned(),
+            );
         }
 
         // Don't trust a JSON media type without a usable schema, because generators declare JSON
@@ -52,7 +58,8 @@ pub(super) fn apply_expectations(
             collected.extend(representations.iter().map(base_media_type));
         }
 
-        let has_json_schema = |body: &ResponseBody<'_>| body.schema.is_object() && is_json(document, body);
+        let has_json_schema =
+            |body: &ResponseBody<'_>| body.schema.is_object() && is_json(document, body);
         let json_bodies = representations.into_iter().filter(has_json_schema);
         bodies.push(json_bodies.min_by_key(|body| base_media_type(body) != "application/json"));
     }
@@ -68,7 +75,11 @@ pub(super) fn apply_expectations(
             return Ok(None);
         }
         None if !first.media_type.contains('*') => {
-            request.add(ParameterLocation::Header, "Accept".to_owned(), first.media_type.to_owned());
+            request.add(
+                ParameterLocation::Header,
+                "Accept".to_owned(),
+                first.media_type.to_owned(),
+            );
         }
         _ => {}
     }
@@ -90,15 +101,20 @@ fn content_type_regex(types: &BTreeSet<String>) -> String {
     let escape = |c: char| {
         if c.is_ascii_punctuation() && !"/-_<>".contains(c) { format!("\\{c}") } else { c.into() }
     };
-    let types: Vec<String> = types.iter().map(|media_type| media_type.chars().map(escape).collect()).collect();
+    let types: Vec<String> =
+        types.iter().map(|media_type| media_type.chars().map(escape).collect()).collect();
     format!("(?i)^({}) *(;|$)", types.join("|"))
 }
 
 /// Sets the monitor's expected status codes, and returns the responses whose bodies a check might
 /// receive.
-fn set_expected_status<'a>(responses: &'a Value, draft: &mut Draft) -> Result<Vec<&'a Value>, String> {
+fn set_expected_status<'a>(
+    responses: &'a Value,
+    draft: &mut Draft,
+) -> Result<Vec<&'a Value>, String> {
     let by_status = || {
-        object_entries(responses).filter_map(|(key, response)| Some((key.parse::<StatusRange>().ok()?, response)))
+        object_entries(responses)
+            .filter_map(|(key, response)| Some((key.parse::<StatusRange>().ok()?, response)))
     };
     let (statuses, successes): (Vec<_>, Vec<_>) =
         by_status().filter(|(status, _)| (200..300).contains(&status.first)).unzip();
@@ -138,7 +154,10 @@ fn response_bodies<'a>(
     if types.is_empty() {
         types.push("*/*");
     }
-    types.into_iter().map(|media_type| ResponseBody { media_type, schema: &response["schema"] }).collect()
+    types
+        .into_iter()
+        .map(|media_type| ResponseBody { media_type, schema: &response["schema"] })
+        .collect()
 }
 
 /// Returns the media type in lower case, without parameters.

@@ -2,7 +2,7 @@
 
 use super::dialect::SchemaSupport;
 use super::document::Document;
-use super::translation::{TranslationLoss, SchemaTranslator};
+use super::translation::{SchemaTranslator, TranslationLoss};
 use crate::draft::Draft;
 use hyperverge_protocol::schema::Schema;
 use serde_json::Value;
@@ -49,7 +49,10 @@ mod tests {
     use serde_json::json;
 
     /// Extracts the schema named `A` from a document with the given definitions.
-    fn extract_from_definitions(version: &str, schemas: Value) -> Result<(Value, Vec<String>), String> {
+    fn extract_from_definitions(
+        version: &str,
+        schemas: Value,
+    ) -> Result<(Value, Vec<String>), String> {
         let root = json!({ "openapi": version, "definitions": schemas });
         let document = Document::new(&root).expect("a document");
         extract(document, &root["definitions"]["A"], &mut SchemaSupport::new(true))
@@ -57,7 +60,8 @@ mod tests {
 
     #[track_caller]
     fn assert_extracts(version: &str, schemas: &str, expected: &str, omission_count: usize) {
-        let (schema, omissions) = extract_from_definitions(version, parse_yaml(schemas)).expect("a schema");
+        let (schema, omissions) =
+            extract_from_definitions(version, parse_yaml(schemas)).expect("a schema");
         assert_eq!(schema, parse_yaml(expected));
         assert_eq!(omissions.len(), omission_count, "{omissions:?}");
     }
@@ -141,7 +145,8 @@ Cat: { allOf: [{ $ref: "#/definitions/Pet" }, { required: [lives] }] }
         let large = json!({ "enum": (0..20_000).collect::<Vec<_>>() });
         let deep = (0..60).fold(json!({}), |inner, _| json!({ "items": inner }));
         for schema in [large, deep] {
-            let error = extract_from_definitions("3.1.0", json!({ "A": schema })).expect_err("refused");
+            let error =
+                extract_from_definitions("3.1.0", json!({ "A": schema })).expect_err("refused");
             assert!(error.starts_with("must"), "{error}");
         }
     }

@@ -32,7 +32,9 @@ impl SecurityScheme<'_> {
     /// query keys (which may be logged), then passwords, and finally short-lived credentials.
     pub(super) fn rank(&self) -> u8 {
         match self {
-            Self::Bearer | Self::ClientCredentials { .. } | Self::ApiKey(ParameterLocation::Header, _) => 1,
+            Self::Bearer
+            | Self::ClientCredentials { .. }
+            | Self::ApiKey(ParameterLocation::Header, _) => 1,
             Self::ApiKey(ParameterLocation::Query, _) => 2,
             Self::Basic | Self::Digest => 3,
             Self::InteractiveToken => 4,
@@ -41,35 +43,57 @@ impl SecurityScheme<'_> {
     }
 }
 
-pub(super) fn parse<'a>(fields: &'a Value, scopes: &Value, base: &Url) -> Option<SecurityScheme<'a>> {
+pub(super) fn parse<'a>(
+    fields: &'a Value,
+    scopes: &Value,
+    base: &Url,
+) -> Option<SecurityScheme<'a>> {
     let lowercase_field = |key: &str| fields[key].as_str().unwrap_or_default().to_ascii_lowercase();
     let token_url = match lowercase_field("flow").as_str() {
         "application" => &fields["tokenUrl"],
         _ => &fields["flows"]["clientCredentials"]["tokenUrl"],
     };
-    Some(match (lowercase_field("type").as_str(), lowercase_field("scheme").as_str(), token_url.as_str()) {
-        ("http", "bearer", _) => SecurityScheme::Bearer,
-        ("http", "basic", _) | ("basic", ..) => SecurityScheme::Basic,
-        ("http", "digest", _) => SecurityScheme::Digest,
-        ("apikey", ..) => SecurityScheme::ApiKey(ParameterLocation::parse(&lowercase_field("in"))?, fields["name"].as_str()?),
-        ("oauth2", _, Some(url)) => SecurityScheme::ClientCredentials {
-            token_url: base.join(url).ok()?,
-            scopes: array_items(scopes).map(to_unquoted_string).collect(),
+    Some(
+        match (
+            lowercase_field("type").as_str(),
+            lowercase_field("scheme").as_str(),
+            token_url.as_str(),
+        ) {
+            ("http", "bearer", _) => SecurityScheme::Bearer,
+            ("http", "basic", _) | ("basic", ..) => SecurityScheme::Basic,
+            ("http", "digest", _) => SecurityScheme::Digest,
+            ("apikey", ..) => SecurityScheme::ApiKey(
+                ParameterLocation::parse(&lowercase_field("in"))?,
+                fields["name"].as_str()?,
+            ),
+            ("oauth2", _, Some(url)) => SecurityScheme::ClientCredentials {
+                token_url: base.join(url).ok()?,
+                scopes: array_items(scopes).map(to_unquoted_string).collect(),
+            },
+            ("oauth2" | "openidconnect", ..) => SecurityScheme::InteractiveToken,
+            _ => return None,
         },
-        ("oauth2" | "openidconnect", ..) => SecurityScheme::InteractiveToken,
-        _ => return None,
-    })
+    )
 }
 
-pub(super) fn apply(scheme: SecurityScheme<'_>, variable_prefix: &str, request: &mut RequestBuilder, draft: &mut Draft) {
+pub(super) fn apply(
+    scheme: SecurityScheme<'_>,
+    variable_prefix: &str,
+    request: &mut RequestBuilder,
+    draft: &mut Draft,
+) {
     if matches!(scheme, SecurityScheme::InteractiveToken) {
         draft.notes.push(STATIC_TOKEN_NOTE);
     }
 
     let mut secret = |suffix: &str| {
-        draft.secret_placeholder(&format!("{}{suffix}", variable_prefix.strip_suffix(suffix).unwrap_or(variable_prefix)))
+        draft.secret_placeholder(&format!(
+            "{}{suffix}",
+            variable_prefix.strip_suffix(suffix).unwrap_or(variable_prefix)
+        ))
     };
-    let mut basic_credentials = || Basic { username: secret("_USERNAME"), password: secret("_PASSWORD") };
+    let mut basic_credentials =
+        || Basic { username: secret("_USERNAME"), password: secret("_PASSWORD") };
     let auth = match scheme {
         SecurityScheme::Basic => Auth::Basic(basic_credentials()),
         SecurityScheme::Digest => Auth::Digest(basic_credentials()),
@@ -82,7 +106,11 @@ pub(super) fn apply(scheme: SecurityScheme<'_>, variable_prefix: &str, request: 
             audience: None,
         }),
         SecurityScheme::ApiKey(location, name) => {
-            let name = if location == ParameterLocation::Query { style::percent_encode(name) } else { name.to_owned() };
+            let name = if location == ParameterLocation::Query {
+                style::percent_encode(name)
+            } else {
+                name.to_owned()
+            };
             return request.add(location, name, secret("_KEY"));
         }
     };

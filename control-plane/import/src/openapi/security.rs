@@ -1,6 +1,6 @@
 //! Selects the security scheme to use for each operation.
 
-use super::document::{Document, Operation, Version, object_entries, array_items};
+use super::document::{Document, Operation, Version, array_items, object_entries};
 use super::request::{ParameterLocation, RequestBuilder};
 use super::scheme::{self, SecurityScheme};
 use crate::draft::Draft;
@@ -39,13 +39,15 @@ impl<'a> CredentialSelector<'a> {
             Version::Swagger2 => "#/securityDefinitions",
             Version::OpenApi30 | Version::OpenApi31 => "#/components/securitySchemes",
         });
-        let definitions = definitions.and_then(|value| document.resolve(value)).unwrap_or(&Value::Null);
+        let definitions =
+            definitions.and_then(|value| document.resolve(value)).unwrap_or(&Value::Null);
 
         let names: Vec<&str> = object_entries(definitions).map(|(name, _)| name).collect();
         let preference = match requested.map(str::trim) {
             None => SchemePreference::Auto,
             Some(requested) => {
-                let matched = names.iter().copied().find(|name| name.eq_ignore_ascii_case(requested));
+                let matched =
+                    names.iter().copied().find(|name| name.eq_ignore_ascii_case(requested));
                 let valid_names = [names.as_slice(), &["none"]].concat().join(", ");
                 ensure!(
                     matched.is_some() || requested.eq_ignore_ascii_case("none"),
@@ -76,24 +78,36 @@ impl<'a> CredentialSelector<'a> {
         Ok(())
     }
 
-    fn select_requirement(&mut self, operation: &Operation<'a>, base: &Url) -> Result<Requirement<'a>, String> {
+    fn select_requirement(
+        &mut self,
+        operation: &Operation<'a>,
+        base: &Url,
+    ) -> Result<Requirement<'a>, String> {
         let declared =
             operation.fields.get("security").or_else(|| self.document.root.get("security"));
         let mut candidates: Vec<_> = match (declared, self.preference) {
             (_, SchemePreference::Anonymous) | (None, SchemePreference::Auto) => Vec::new(),
             // Use the requested scheme anyway, because many documents define a scheme without
             // saying which operations need it.
-            (None, SchemePreference::Scheme(name)) => vec![self.resolve_requirement([(name, &Value::Null)], base)],
-            (Some(declared), _) => {
-                array_items(declared).map(|requirement| self.resolve_requirement(object_entries(requirement), base)).collect()
+            (None, SchemePreference::Scheme(name)) => {
+                vec![self.resolve_requirement([(name, &Value::Null)], base)]
             }
+            (Some(declared), _) => array_items(declared)
+                .map(|requirement| self.resolve_requirement(object_entries(requirement), base))
+                .collect(),
         };
 
         let describe = |candidate: &Result<Requirement<'_>, String>| {
             candidate.iter().flatten().map(|(name, _)| *name).collect::<Vec<_>>().join("` with `")
         };
         let rank = |candidate: &Result<Requirement<'_>, String>| match candidate {
-            Ok(schemes) if schemes.iter().any(|(name, _)| self.preference == SchemePreference::Scheme(name)) => None,
+            Ok(schemes)
+                if schemes
+                    .iter()
+                    .any(|(name, _)| self.preference == SchemePreference::Scheme(name)) =>
+            {
+                None
+            }
             Ok(schemes) => Some(schemes.iter().map(|(_, scheme)| scheme.rank()).max().unwrap_or(0)),
             Err(_) => Some(u8::MAX),
         };
@@ -104,14 +118,17 @@ impl<'a> CredentialSelector<'a> {
         // Warn if the selection differs from the first non-interactive scheme, which is what
         // imports made with version 0.3.0 use.
         let is_non_interactive = |candidate: &&Result<Requirement<'_>, String>| {
-            candidate.as_ref()
-                .is_ok_and(|schemes| !schemes.iter().any(|(_, scheme)| matches!(scheme, SecurityScheme::InteractiveToken)))
+            candidate.as_ref().is_ok_and(|schemes| {
+                !schemes
+                    .iter()
+                    .any(|(_, scheme)| matches!(scheme, SecurityScheme::InteractiveToken))
+            })
         };
         let chosen = describe(&candidates[best]);
         let first = candidates.iter().find(is_non_interactive).map(describe);
-        if let Some(first) =
-            first.filter(|first_name| self.preference == SchemePreference::Auto && !chosen.is_empty() && *first_name != chosen)
-        {
+        if let Some(first) = first.filter(|first_name| {
+            self.preference == SchemePreference::Auto && !chosen.is_empty() && *first_name != chosen
+        }) {
             let message = format!(
                 "`{chosen}` is used, although `{first}` comes first. --credentials chooses another"
             );
@@ -129,12 +146,18 @@ impl<'a> CredentialSelector<'a> {
         let mut schemes = Vec::new();
         for (name, scopes) in required {
             let error = |reason: &str| format!("its security scheme `{name}` {reason}");
-            let fields = self.definitions.get(name).ok_or_else(|| error("is not in the document"))?;
+            let fields =
+                self.definitions.get(name).ok_or_else(|| error("is not in the document"))?;
             let scheme = scheme::parse(self.document.resolve(fields)?, scopes, base);
             schemes.push((name, scheme.ok_or_else(|| error("cannot be imported"))?));
         }
 
-        if schemes.iter().filter(|(_, scheme)| !matches!(scheme, SecurityScheme::ApiKey(..))).count() > 1 {
+        if schemes
+            .iter()
+            .filter(|(_, scheme)| !matches!(scheme, SecurityScheme::ApiKey(..)))
+            .count()
+            > 1
+        {
             return Err("it needs two schemes for the header `Authorization` at once".to_owned());
         }
         Ok(schemes)

@@ -6,10 +6,13 @@ use crate::side_effects;
 
 /// Returns the selection flags that match no operation, formatted as on the command line.
 pub(super) fn unmatched_filters(options: &Options, operations: &[Operation<'_>]) -> Vec<String> {
-    let find_unmatched = |flag: &str, filters: &[String], is_match: fn(&Operation<'_>, &str) -> bool| {
-        let unmatched = filters.iter().filter(|filter| !operations.iter().any(|operation| is_match(operation, filter)));
-        unmatched.map(|filter| format!("--{flag} {filter}")).collect::<Vec<_>>()
-    };
+    let find_unmatched =
+        |flag: &str, filters: &[String], is_match: fn(&Operation<'_>, &str) -> bool| {
+            let unmatched = filters
+                .iter()
+                .filter(|filter| !operations.iter().any(|operation| is_match(operation, filter)));
+            unmatched.map(|filter| format!("--{flag} {filter}")).collect::<Vec<_>>()
+        };
     [
         find_unmatched("tag", &options.tags, has_tag),
         find_unmatched("path", &options.paths, is_under_path),
@@ -30,7 +33,10 @@ pub(super) fn is_selected(options: &Options, operation: &Operation<'_>) -> bool 
 
 /// Returns an error if a GET operation is deprecated or appears unsafe to repeat, unless it was
 /// selected explicitly with `--operation`.
-pub(super) fn ensure_importable(options: &Options, operation: &Operation<'_>) -> Result<(), String> {
+pub(super) fn ensure_importable(
+    options: &Options,
+    operation: &Operation<'_>,
+) -> Result<(), String> {
     let titles = [operation.id(), operation.fields["summary"].as_str()];
     let verb = side_effects::mutating_verb_in_path(operation.path)
         .or_else(|| titles.into_iter().flatten().find_map(side_effects::mutating_verb_in_title));

@@ -1,6 +1,8 @@
 //! Selects the base URL for each operation.
 
-use super::document::{Document, Operation, Version, object_entries, array_items, to_unquoted_string};
+use super::document::{
+    Document, Operation, Version, array_items, object_entries, to_unquoted_string,
+};
 use anyhow::{Result, anyhow, ensure};
 use hyperverge_protocol::egress::UrlError;
 use hyperverge_protocol::egress::parse_url;
@@ -45,8 +47,10 @@ impl ServerSelector {
         (override_url, location): (Option<&str>, Option<&Url>),
         operations: &[&Operation<'_>],
     ) -> Result<Self> {
-        let override_url =
-            override_url.map(parse_base_url).transpose().map_err(|error| anyhow!("--base-url: it {error}"))?;
+        let override_url = override_url
+            .map(parse_base_url)
+            .transpose()
+            .map_err(|error| anyhow!("--base-url: it {error}"))?;
         let mut selector = Self {
             override_url,
             document_url: location.cloned(),
@@ -62,13 +66,19 @@ impl ServerSelector {
         selector.default_server = selector.pick_best(&declared).unwrap_or_else(relative);
         selector.is_ambiguous = match &selector.override_url {
             Some(override_url) => {
-                override_url.path() == "/" && declared.iter().any(|candidate| candidate.path != selector.default_server.path)
+                override_url.path() == "/"
+                    && declared
+                        .iter()
+                        .any(|candidate| candidate.path != selector.default_server.path)
             }
             None => declared.len() > 1,
         };
 
         ensure!(
-            operations.is_empty() || operations.iter().any(|operation| selector.resolve_operation_url(operation).is_some()),
+            operations.is_empty()
+                || operations
+                    .iter()
+                    .any(|operation| selector.resolve_operation_url(operation).is_some()),
             "the document names no absolute server. Add --base-url, such as https://api.example.com"
         );
         Ok(selector)
@@ -77,12 +87,14 @@ impl ServerSelector {
     /// Returns the base URL for an operation, or a message explaining why it has none.
     pub(super) fn base_url_for(&self, operation: &Operation<'_>) -> Result<Url, String> {
         let operation_url = self.operation_server(operation).and_then(|server| server.url);
-        if let (Some(_), Some(operation_url), Some(default_url)) = (&self.override_url, operation_url, &self.default_server.url)
+        if let (Some(_), Some(operation_url), Some(default_url)) =
+            (&self.override_url, operation_url, &self.default_server.url)
             && operation_url.origin() != default_url.origin()
         {
             return Err("it has another server than the one that --base-url replaces".to_owned());
         }
-        self.resolve_operation_url(operation).ok_or_else(|| "it has no absolute server. Add --base-url".to_owned())
+        self.resolve_operation_url(operation)
+            .ok_or_else(|| "it has no absolute server. Add --base-url".to_owned())
     }
 
     /// Returns a warning that identifies the selected server, if the choice was ambiguous.
@@ -97,11 +109,14 @@ impl ServerSelector {
     }
 
     fn resolve_operation_url(&self, operation: &Operation<'_>) -> Option<Url> {
-        self.resolve_server_url(self.operation_server(operation).unwrap_or_else(|| self.default_server.clone()))
+        self.resolve_server_url(
+            self.operation_server(operation).unwrap_or_else(|| self.default_server.clone()),
+        )
     }
 
     fn resolve_server_url(&self, server: Server) -> Option<Url> {
-        let document_origin = || self.document_url.as_ref()?.origin().ascii_serialization().parse().ok();
+        let document_origin =
+            || self.document_url.as_ref()?.origin().ascii_serialization().parse().ok();
         let mut url = match &self.override_url {
             Some(override_url) if override_url.path() != "/" => return Some(override_url.clone()),
             Some(override_url) => override_url.clone(),
@@ -113,7 +128,8 @@ impl ServerSelector {
     }
 
     fn operation_server(&self, operation: &Operation<'_>) -> Option<Server> {
-        self.pick_best(&declared_servers(operation.fields)).or_else(|| self.pick_best(&declared_servers(operation.path_item)))
+        self.pick_best(&declared_servers(operation.fields))
+            .or_else(|| self.pick_best(&declared_servers(operation.path_item)))
     }
 
     /// Picks the most suitable server.
@@ -132,7 +148,12 @@ impl ServerSelector {
                 && !(server.is_relative && reference_url.is_some());
             let locality_differs =
                 !server.is_relative && server.is_local != reference_url.is_some_and(is_local);
-            (!is_same_origin, lacks_host, locality_differs, self.override_url.is_some() && server.path.is_empty())
+            (
+                !is_same_origin,
+                lacks_host,
+                locality_differs,
+                self.override_url.is_some() && server.path.is_empty(),
+            )
         };
         servers.iter().min_by_key(rank).cloned()
     }
@@ -190,9 +211,10 @@ fn parse_server(fields: &Value) -> Option<Server> {
 }
 
 fn swagger_server(root: &Value, location: Option<&Url>) -> Server {
-    let has_scheme = |scheme: &str| array_items(&root["schemes"]).any(|declared| declared == scheme);
-    let use_http =
-        !has_scheme("https") && (has_scheme("http") || location.is_some_and(|url| url.scheme() == "http"));
+    let has_scheme =
+        |scheme: &str| array_items(&root["schemes"]).any(|declared| declared == scheme);
+    let use_http = !has_scheme("https")
+        && (has_scheme("http") || location.is_some_and(|url| url.scheme() == "http"));
     let scheme = if use_http { "http" } else { "https" };
     let host = root["host"].as_str().filter(|host| !host.is_empty());
     let url = host.and_then(|host| parse_base_url(&format!("{scheme}://{host}")).ok());

@@ -41,16 +41,23 @@ pub(super) fn serialize_query(
         _ => parameter["explode"].as_bool().unwrap_or(style == "form"),
     };
 
-    let encode_pair = |name: &str, value: &Value| (percent_encode(name), percent_encode(&to_unquoted_string(value)));
+    let encode_pair = |name: &str, value: &Value| {
+        (percent_encode(name), percent_encode(&to_unquoted_string(value)))
+    };
     match value {
-        Value::Object(_) if style == "deepObject" => {
-            object_entries(value).map(|(key, value)| encode_pair(&format!("{name}[{key}]"), value)).collect()
-        }
+        Value::Object(_) if style == "deepObject" => object_entries(value)
+            .map(|(key, value)| encode_pair(&format!("{name}[{key}]"), value))
+            .collect(),
         Value::Object(_) if is_exploded => {
             object_entries(value).map(|(key, field)| encode_pair(key, field)).collect()
         }
-        Value::Array(items) if is_exploded => items.iter().map(|item| encode_pair(name, item)).collect(),
-        _ => vec![(percent_encode(name), encode_elements(value, false, percent_encode).join(delimiter(parameter)))],
+        Value::Array(items) if is_exploded => {
+            items.iter().map(|item| encode_pair(name, item)).collect()
+        }
+        _ => vec![(
+            percent_encode(name),
+            encode_elements(value, false, percent_encode).join(delimiter(parameter)),
+        )],
     }
 }
 
@@ -65,7 +72,8 @@ fn delimiter(parameter: &Value) -> &'static str {
 
 fn encode_elements(value: &Value, is_exploded: bool, encode: fn(&str) -> String) -> Vec<String> {
     let separator = if is_exploded { '=' } else { ',' };
-    let encode_field = |(key, value)| format!("{}{separator}{}", encode(key), encode(&to_unquoted_string(value)));
+    let encode_field =
+        |(key, value)| format!("{}{separator}{}", encode(key), encode(&to_unquoted_string(value)));
     match value {
         Value::Array(items) => items.iter().map(|item| encode(&to_unquoted_string(item))).collect(),
         Value::Object(_) => object_entries(value).map(encode_field).collect(),

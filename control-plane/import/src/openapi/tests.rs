@@ -8,7 +8,10 @@ use serde_json::json;
 fn options(base_url: Option<&str>, values: &[&str]) -> Options {
     Options {
         base_url: base_url.map(str::to_owned),
-        values: values.iter().map(|argument| crate::values::parse_pair(argument).expect("a pair")).collect(),
+        values: values
+            .iter()
+            .map(|argument| crate::values::parse_pair(argument).expect("a pair"))
+            .collect(),
         ..Options::default()
     }
 }
@@ -16,7 +19,8 @@ fn options(base_url: Option<&str>, values: &[&str]) -> Options {
 /// Imports a minimal OpenAPI 3.0 document, titled `a` and with one server, with `fields` appended.
 fn import(fields: &str, values: &[&str]) -> ImportOutput {
     let preamble = "openapi: 3.0.3\ninfo: { title: a }\nservers: [{ url: 'https://a.example' }]";
-    convert(&parse_yaml(&format!("{preamble}{fields}")), None, &options(None, values)).expect("imported")
+    convert(&parse_yaml(&format!("{preamble}{fields}")), None, &options(None, values))
+        .expect("imported")
 }
 
 fn field_values(imported: &ImportOutput, pointer: &str) -> Value {
@@ -94,7 +98,11 @@ fn base_url_overrides_document_server() {
         ("[{ url: /v1 }]", None, None),
         ("[{ url: 'https://{tenant}.example' }]", None, None),
     ] {
-        assert_eq!(resolve_target(servers, base_url).as_deref(), expected, "{servers} {base_url:?}");
+        assert_eq!(
+            resolve_target(servers, base_url).as_deref(),
+            expected,
+            "{servers} {base_url:?}"
+        );
     }
 }
 
@@ -175,8 +183,12 @@ paths:
 - auth: { bearer: "${API_A_PERSON_TOKEN}" }
 "#;
     assert_eq!(field_values(&imported, "/http"), parse_yaml(expected));
-    assert_eq!(field_values(&imported, "/target")[0], "https://a.example/a?appid=${API_A_QUERY_KEY}");
-    let reported: Vec<&str> = imported.omissions.iter().map(|(entry_name, _)| entry_name.as_str()).collect();
+    assert_eq!(
+        field_values(&imported, "/target")[0],
+        "https://a.example/a?appid=${API_A_QUERY_KEY}"
+    );
+    let reported: Vec<&str> =
+        imported.omissions.iter().map(|(entry_name, _)| entry_name.as_str()).collect();
     assert_eq!(reported, ["GET /a", "GET /d"], "the visible key, and the fixed token");
 }
 
@@ -223,10 +235,12 @@ fn hyperverge_openapi_document_imports_with_all_schemas() {
     let root = serde_json::from_str(include_str!("../../../../docs/openapi.json")).expect("JSON");
     let options = options(Some("https://hyperverge.example"), &[]);
     let imported = convert(&root, None, &options).expect("imported");
-    let draft = imported.monitors.iter().find(|monitor| monitor.spec.name == "hyperverge-list-monitors");
+    let draft =
+        imported.monitors.iter().find(|monitor| monitor.spec.name == "hyperverge-list-monitors");
     let list_monitors = resource::from_monitor(draft.expect("a monitor"));
     assert_eq!(list_monitors["http"]["auth"]["bearer"], "${API_HYPERVERGE_BEARER_TOKEN}");
     assert!(list_monitors["warn"]["schema"]["$defs"]["Monitor"].is_object(), "{list_monitors}");
-    let schema_omissions = imported.omissions.iter().filter(|(_, description)| description.contains("schema"));
+    let schema_omissions =
+        imported.omissions.iter().filter(|(_, description)| description.contains("schema"));
     assert_eq!(schema_omissions.count(), 0, "{:?}", imported.omissions);
 }

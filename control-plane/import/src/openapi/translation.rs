@@ -4,7 +4,7 @@
 //! handling.
 
 use super::dialect::SchemaSupport;
-use super::document::{Document, Version, object_entries, array_items};
+use super::document::{Document, Version, array_items, object_entries};
 use super::{composition, keyword};
 use crate::name::UniqueNames;
 use hyperverge_protocol::limits::MAX_SCHEMA_BYTES;
@@ -46,8 +46,13 @@ pub(super) struct SchemaTranslator<'a, 'p> {
 }
 
 impl<'a, 'p> SchemaTranslator<'a, 'p> {
-    pub(super) fn new(document: Document<'a>, support: &'p mut SchemaSupport, known_loss: TranslationLoss) -> Self {
-        let (definition_names, used_names, pending, omissions, has_formats, dropped_formats) = Default::default();
+    pub(super) fn new(
+        document: Document<'a>,
+        support: &'p mut SchemaSupport,
+        known_loss: TranslationLoss,
+    ) -> Self {
+        let (definition_names, used_names, pending, omissions, has_formats, dropped_formats) =
+            Default::default();
         Self {
             document,
             support,
@@ -64,7 +69,10 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
 
     /// Returns the translated schema, its loss level and a description of each dropped constraint.
     /// Fails if the schema exceeds the size or depth limit.
-    pub(super) fn translate(mut self, source: &'a Value) -> Result<(Value, TranslationLoss, Vec<String>), String> {
+    pub(super) fn translate(
+        mut self,
+        source: &'a Value,
+    ) -> Result<(Value, TranslationLoss, Vec<String>), String> {
         let mut schema = self.translate_schema(source, &BTreeSet::new(), 0)?;
         while let Some((name, source)) = self.pending.pop() {
             schema["$defs"][name] = self.translate_schema(source, &BTreeSet::new(), 0)?;
@@ -107,7 +115,13 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
             self.output_bytes += json!(constraints).to_string().len() - "{}".len();
             for (keyword, value) in object_entries(source) {
                 let dropped_before = self.dropped_formats;
-                constraints.extend(self.translate_subschemas(source, keyword, value, &write_only, depth + 1)?);
+                constraints.extend(self.translate_subschemas(
+                    source,
+                    keyword,
+                    value,
+                    &write_only,
+                    depth + 1,
+                )?);
                 if matches!(keyword, "not" | "if") && self.dropped_formats > dropped_before {
                     self.omissions
                         .insert(format!("`{keyword}` of the schema: its format is not checked"));
@@ -117,8 +131,16 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
             self.add_patterns(source, &mut constraints);
         }
 
-        constraints.extend(reference.and_then(|pointer| self.translate_reference(pointer)).map(|pointer| ("$ref".into(), pointer)));
-        Ok(if keyword::is_nullable(source) { keyword::make_nullable(constraints) } else { constraints.into() })
+        constraints.extend(
+            reference
+                .and_then(|pointer| self.translate_reference(pointer))
+                .map(|pointer| ("$ref".into(), pointer)),
+        );
+        Ok(if keyword::is_nullable(source) {
+            keyword::make_nullable(constraints)
+        } else {
+            constraints.into()
+        })
     }
 
     /// Translates a keyword whose value contains subschemas.
@@ -133,7 +155,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         let empty = BTreeSet::new();
         // With a discriminator, the branch is selected explicitly, so a value may be valid against
         // several branches.
-        let may_overlap = self.known_loss > TranslationLoss::None || parent.get("discriminator").is_some();
+        let may_overlap =
+            self.known_loss > TranslationLoss::None || parent.get("discriminator").is_some();
         let keyword = match keyword {
             "oneOf" if may_overlap && parent.get("anyOf").is_some() => return Ok(None),
             "oneOf" if may_overlap => "anyOf",
@@ -161,7 +184,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
                 let mut schemas = Map::new();
                 for (name, subschema) in object_entries(value) {
                     self.output_bytes += name.len() + "\"\":".len();
-                    schemas.insert(name.to_owned(), self.translate_schema(subschema, &empty, depth)?);
+                    schemas
+                        .insert(name.to_owned(), self.translate_schema(subschema, &empty, depth)?);
                 }
                 schemas.into()
             }
@@ -197,11 +221,14 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
     /// Copies `pattern` and `patternProperties`, keeping only the regexes that an agent can
     /// compile.
     fn add_patterns(&mut self, source: &Value, constraints: &mut Map<String, Value>) {
-        if let Some(pattern) = source["pattern"].as_str().filter(|regex| self.check_pattern(regex)) {
+        if let Some(pattern) = source["pattern"].as_str().filter(|regex| self.check_pattern(regex))
+        {
             constraints.insert("pattern".to_owned(), json!(pattern));
         }
 
-        let Some(Value::Object(mut schemas)) = constraints.remove("patternProperties") else { return };
+        let Some(Value::Object(mut schemas)) = constraints.remove("patternProperties") else {
+            return;
+        };
         let original_len = schemas.len();
         schemas.retain(|pattern, _| self.check_pattern(pattern));
         if schemas.len() < original_len {
@@ -217,7 +244,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
     fn check_pattern(&mut self, pattern: &str) -> bool {
         let is_supported = self.support.supports_pattern(pattern);
         if !is_supported {
-            let message = format!("the pattern `{pattern}` of the schema: an agent cannot compile it");
+            let message =
+                format!("the pattern `{pattern}` of the schema: an agent cannot compile it");
             self.omissions.insert(message);
         }
         is_supported

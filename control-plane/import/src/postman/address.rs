@@ -23,9 +23,11 @@ pub(super) fn build_url(
     draft: &mut Draft,
 ) -> Result<String, String> {
     let join_parts = |parts: &Value, separator| match parts {
-        Value::Array(parts) => {
-            parts.iter().map(|part| string_or_empty(part.get("value").unwrap_or(part))).collect::<Vec<_>>().join(separator)
-        }
+        Value::Array(parts) => parts
+            .iter()
+            .map(|part| string_or_empty(part.get("value").unwrap_or(part)))
+            .collect::<Vec<_>>()
+            .join(separator),
         single => string_or_empty(single),
     };
 
@@ -58,8 +60,11 @@ pub(super) fn build_url(
     let (path, query) = expanded.split_once('?').unwrap_or((expanded, ""));
 
     let starts_with_placeholder = path.starts_with("{{");
-    let mut address =
-        if path.contains("://") || starts_with_placeholder { String::new() } else { "http://".to_owned() };
+    let mut address = if path.contains("://") || starts_with_placeholder {
+        String::new()
+    } else {
+        "http://".to_owned()
+    };
     for (index, segment) in path.split('/').enumerate() {
         address.push_str(if index > 0 { "/" } else { "" });
         match segment.strip_prefix(':').filter(|name| index > 0 && !name.is_empty()) {
@@ -69,7 +74,9 @@ pub(super) fn build_url(
     }
 
     let mut pairs = Vec::from_iter((!query.is_empty()).then(|| percent_encode(query, "")));
-    for pair in enabled_items(&url["query"]).filter(|pair| has_parts && !string_or_empty(&pair["key"]).is_empty()) {
+    for pair in enabled_items(&url["query"])
+        .filter(|pair| has_parts && !string_or_empty(&pair["key"]).is_empty())
+    {
         let name = variables.expand(&string_or_empty(&pair["key"]), draft)?;
         let value = match string_or_empty(&pair["value"]) {
             value if !is_type_placeholder(&value) => variables.expand(&value, draft)?,
@@ -84,7 +91,11 @@ pub(super) fn build_url(
             },
         };
         let equals = if pair["value"].is_null() { "" } else { "=" };
-        pairs.push(format!("{}{equals}{}", percent_encode(&name, "&="), percent_encode(&value, "&")));
+        pairs.push(format!(
+            "{}{equals}{}",
+            percent_encode(&name, "&="),
+            percent_encode(&value, "&")
+        ));
     }
 
     Ok(if pairs.is_empty() { address } else { format!("{address}?{}", pairs.join("&")) })
@@ -102,7 +113,10 @@ fn resolve_path_variable(
         .iter()
         .find(|variable| variable["key"] == name)
         .map(|variable| string_or_empty(&variable["value"]));
-    let value = match (variables.use_override(name), declared.filter(|value| !value.is_empty() && !is_type_placeholder(value))) {
+    let value = match (
+        variables.use_override(name),
+        declared.filter(|value| !value.is_empty() && !is_type_placeholder(value)),
+    ) {
         (Some(supplied), _) => values::resolve(&supplied, draft),
         (None, Some(declared)) => variables.expand(&declared, draft)?,
         (None, None) => {

@@ -29,7 +29,8 @@ pub(super) fn apply(
 
     let mut field = |key: &str| variables.expand_field(&raw_field(key), true, draft);
     let non_empty = |text: String| Some(text).filter(|value| !value.is_empty());
-    let or_default = |text: String, default: &str| non_empty(text).unwrap_or_else(|| default.to_owned());
+    let or_default =
+        |text: String, default: &str| non_empty(text).unwrap_or_else(|| default.to_owned());
     let auth = match kind {
         "noauth" => return Ok(()),
         "bearer" => Auth::Bearer(field("token")?),

@@ -46,18 +46,31 @@ pub(super) fn convert(
                 }
                 let name = expand(&part["key"])?.replace('"', "%22").replace(['\r', '\n'], " ");
                 let part_header = format!("Content-Disposition: form-data; name=\"{name}\"");
-                parts += &format!("--{MULTIPART_BOUNDARY}\r\n{part_header}\r\n\r\n{}\r\n", expand(&part["value"])?);
+                parts += &format!(
+                    "--{MULTIPART_BOUNDARY}\r\n{part_header}\r\n\r\n{}\r\n",
+                    expand(&part["value"])?
+                );
             }
-            let closing_boundary = if parts.is_empty() { String::new() } else { format!("--{MULTIPART_BOUNDARY}--\r\n") };
-            (parts + &closing_boundary, format!("multipart/form-data; boundary={MULTIPART_BOUNDARY}"))
+            let closing_boundary = if parts.is_empty() {
+                String::new()
+            } else {
+                format!("--{MULTIPART_BOUNDARY}--\r\n")
+            };
+            (
+                parts + &closing_boundary,
+                format!("multipart/form-data; boundary={MULTIPART_BOUNDARY}"),
+            )
         }
         Some("graphql") => {
             let query = expand(&body["graphql"]["query"])?;
             let variables_json = expand(&body["graphql"]["variables"])?;
-            let variables_json = if variables_json.trim().is_empty() { "{}" } else { &variables_json };
+            let variables_json =
+                if variables_json.trim().is_empty() { "{}" } else { &variables_json };
             let variables = serde_json::from_str::<Map<String, Value>>(variables_json).ok();
-            let payload =
-                format!(r#"{{"query":{},"variables":{variables_json}}}"#, Value::from(query.as_str()));
+            let payload = format!(
+                r#"{{"query":{},"variables":{variables_json}}}"#,
+                Value::from(query.as_str())
+            );
             graphql = variables
                 .filter(|_| !query.contains("{{"))
                 .map(|variables| Box::new(Graphql { query, variables }));

@@ -3,9 +3,9 @@
 
 use super::request::ConvertedRequest;
 use crate::draft::Draft;
-use crate::side_effects;
 use crate::imported::display_title;
 use crate::name::UniqueNames;
+use crate::side_effects;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::MAX_NAME_BYTES;
 use hyperverge_protocol::monitor::{Kind, Method};
@@ -74,10 +74,14 @@ fn group_dependent_requests(requests: &[ConvertedRequest]) -> BTreeMap<usize, BT
         .extract_if(.., |_, chain| chain.len() > MAX_FLOW_STEPS)
         .flat_map(|(_, chain)| chain)
         .collect();
-    let sources: BTreeSet<usize> =
-        requests.iter().flat_map(|request| &request.dependencies).map(|(index, _)| *index).collect();
+    let sources: BTreeSet<usize> = requests
+        .iter()
+        .flat_map(|request| &request.dependencies)
+        .map(|(index, _)| *index)
+        .collect();
     chains.extend(
-        oversized.into_iter()
+        oversized
+            .into_iter()
             .filter(|index| !sources.contains(index))
             .map(|index| (index, with_dependencies(requests, index))),
     );
@@ -108,7 +112,9 @@ fn describe_side_effect(ConvertedRequest { step, .. }: &ConvertedRequest) -> Opt
     side_effects::mutating_verb_in_path(path).map(|verb| format!("seem to {verb} something"))
 }
 
-fn build_http_monitor(ConvertedRequest { step, draft: request_draft, .. }: &ConvertedRequest) -> Draft {
+fn build_http_monitor(
+    ConvertedRequest { step, draft: request_draft, .. }: &ConvertedRequest,
+) -> Draft {
     let mut draft = Draft::from_spec(request_draft.spec.clone());
     let spec = &mut draft.spec;
     let step = step.clone();
@@ -123,7 +129,8 @@ fn build_http_monitor(ConvertedRequest { step, draft: request_draft, .. }: &Conv
 fn build_flow_monitor(requests: &[ConvertedRequest], chain: &BTreeSet<usize>) -> Draft {
     let used_values: BTreeSet<&(usize, String)> =
         chain.iter().flat_map(|index| &requests[*index].dependencies).collect();
-    let first_url = chain.first().and_then(|index| requests[*index].step.url.as_deref()).unwrap_or_default();
+    let first_url =
+        chain.first().and_then(|index| requests[*index].step.url.as_deref()).unwrap_or_default();
     let origin = first_url.split_inclusive('/').take(3).collect::<String>();
     let origin = origin.split('?').next().unwrap_or_default().trim_end_matches('/');
     let mut draft = Draft::new(Kind::Flow, origin);
@@ -146,8 +153,9 @@ fn build_flow_monitor(requests: &[ConvertedRequest], chain: &BTreeSet<usize>) ->
             (step.path, step.url) = (path, None);
         }
 
-        step.cleanup =
-            step.method == Method::Delete && !dependencies.is_empty() && chain.last() == Some(&index);
+        step.cleanup = step.method == Method::Delete
+            && !dependencies.is_empty()
+            && chain.last() == Some(&index);
         step.warn.schema.clone_from(&request_draft.spec.expect.schema);
         if request_draft.spec.http.redirects == 0
             && step.status.iter().any(|range| !(300..400).contains(&range.first))

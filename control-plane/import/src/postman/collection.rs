@@ -57,7 +57,9 @@ pub(super) fn flatten<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<Col
                 format!("{} / {}", parent.title, entry.name)
             };
             let matches_entry = |excluded: &String| {
-                [&entry.name, &entry.title].iter().any(|label| label.eq_ignore_ascii_case(excluded.trim()))
+                [&entry.name, &entry.title]
+                    .iter()
+                    .any(|label| label.eq_ignore_ascii_case(excluded.trim()))
             };
             if exclude.iter().any(matches_entry) {
                 continue;
@@ -71,11 +73,17 @@ pub(super) fn flatten<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<Col
             None => {
                 let folder = Rc::new(entry);
                 stack.extend(
-                    array_items(&item["item"]).iter().rev().map(|child| (child, Rc::clone(&folder), false)),
+                    array_items(&item["item"])
+                        .iter()
+                        .rev()
+                        .map(|child| (child, Rc::clone(&folder), false)),
                 );
             }
         }
-        ensure!(entries.len() <= MAX_REQUESTS, "the collection has more than {MAX_REQUESTS} requests");
+        ensure!(
+            entries.len() <= MAX_REQUESTS,
+            "the collection has more than {MAX_REQUESTS} requests"
+        );
     }
     Ok(entries)
 }
@@ -92,7 +100,9 @@ impl<'a> CollectionEntry<'a> {
 
         for event in enabled_items(&item["event"]) {
             let source = match &event["script"]["exec"] {
-                Value::Array(lines) => lines.iter().map(string_or_empty).collect::<Vec<_>>().join("\n"),
+                Value::Array(lines) => {
+                    lines.iter().map(string_or_empty).collect::<Vec<_>>().join("\n")
+                }
                 single => string_or_empty(single),
             };
             let is_test = event["listen"] == "test";

@@ -90,7 +90,9 @@ pub(crate) fn convert_into(
         "it is no Postman collection of version 2.1; export it as that"
     );
 
-    let environments = environments.iter().map(|environment| &unwrap_envelope(environment, "environment")["values"]);
+    let environments = environments
+        .iter()
+        .map(|environment| &unwrap_envelope(environment, "environment")["values"]);
     let mut variables = Variables::new(
         &prefix,
         [&root["variable"]].into_iter().chain(environments),
@@ -106,12 +108,15 @@ pub(crate) fn convert_into(
     let mut reported = BTreeSet::new();
     for (entry, name) in entries.iter().zip(make_unique(&names)) {
         let mut script_omissions = Vec::new();
-        match request::convert(entry, (requests.len(), name), &mut variables, &mut script_omissions) {
+        match request::convert(entry, (requests.len(), name), &mut variables, &mut script_omissions)
+        {
             Ok(request) => requests.push(request),
             Err(error) => imported.add_omission(&entry.title, error),
         }
         // A folder's script runs for each of its requests, so only report each omission once.
-        for (owner, description) in script_omissions.into_iter().filter(|omission| reported.insert(omission.clone())) {
+        for (owner, description) in
+            script_omissions.into_iter().filter(|omission| reported.insert(omission.clone()))
+        {
             imported.add_omission(&owner, description);
         }
     }

@@ -48,13 +48,18 @@ pub(super) fn convert(
         script::analyze(script, variables, &mut effects, script_omissions);
     }
     for name in effects.captures.keys() {
-        variables
-            .set(name, if step.is_ok() { Variable::Extracted(position) } else { Variable::Unknown });
+        variables.set(
+            name,
+            if step.is_ok() { Variable::Extracted(position) } else { Variable::Unknown },
+        );
     }
 
     let mut step = step?;
-    step.take =
-        effects.captures.iter().map(|(name, source)| (flow_variable_name(name), source.clone())).collect();
+    step.take = effects
+        .captures
+        .iter()
+        .map(|(name, source)| (flow_variable_name(name), source.clone()))
+        .collect();
     step.status = effects.status_ranges().unwrap_or(step.status);
     let chunk_size = effects.assertions.len().div_ceil(MAX_ASSERTIONS).max(1);
     step.assert = effects.assertions.chunks(chunk_size).map(|chunk| chunk.join(" && ")).collect();
@@ -113,8 +118,9 @@ fn build_step(
         let is_content_type = |name: &String| name.eq_ignore_ascii_case("content-type");
         // For multipart bodies, replace any existing `Content-Type`, because it must include our
         // boundary.
-        step.headers
-            .retain(|name, _| !is_content_type(name) || !body.content_type.starts_with("multipart/"));
+        step.headers.retain(|name, _| {
+            !is_content_type(name) || !body.content_type.starts_with("multipart/")
+        });
         if !step.headers.keys().any(is_content_type) {
             step.headers.insert("Content-Type".to_owned(), body.content_type);
         }

@@ -148,7 +148,10 @@ pm.response.to.have.status(204)";
         "line 1 of its test script: `pm.sendRequest(`",
         "line 4 of its test script: `pm.response.to.have.status(404) }`",
     ];
-    assert_eq!(convert_test_script(script), (json!(["204"]), Vec::new(), skipped.map(String::from).into()));
+    assert_eq!(
+        convert_test_script(script),
+        (json!(["204"]), Vec::new(), skipped.map(String::from).into())
+    );
 }
 
 #[test]

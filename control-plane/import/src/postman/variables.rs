@@ -64,8 +64,10 @@ impl<'a> Variables<'a> {
             by_name.insert(string_or_empty(entry.get("key").unwrap_or(&entry["id"])), variable);
         }
 
-        let overrides =
-            overrides.iter().map(|(name, value)| (name.as_str(), (value.as_str(), false))).collect();
+        let overrides = overrides
+            .iter()
+            .map(|(name, value)| (name.as_str(), (value.as_str(), false)))
+            .collect();
         Self { prefix, by_name, overrides, dependencies: BTreeSet::new() }
     }
 
@@ -127,7 +129,10 @@ impl<'a> Variables<'a> {
 
             let Some(name) = name else { continue };
             let is_secret = is_secret(name) && !name.to_lowercase().ends_with("url");
-            match (self.get(name), DYNAMIC_VARIABLES.iter().find(|(dynamic_name, _)| *dynamic_name == name)) {
+            match (
+                self.get(name),
+                DYNAMIC_VARIABLES.iter().find(|(dynamic_name, _)| *dynamic_name == name),
+            ) {
                 (Some(Variable::Known(_)), _) if depth == 0 => {
                     return Err(format!("the variable `{name}` refers to itself"));
                 }
@@ -136,23 +141,28 @@ impl<'a> Variables<'a> {
                 }
                 (Some(Variable::Known(value)), _) => {
                     draft.notes.extend(is_secret.then_some(PLAINTEXT_SECRET_NOTE));
-                    self.expand_into(&values::to_unquoted_string(&value), (is_credential, depth - 1), draft, output)?;
+                    self.expand_into(
+                        &values::to_unquoted_string(&value),
+                        (is_credential, depth - 1),
+                        draft,
+                        output,
+                    )?;
                 }
                 (Some(Variable::Extracted(_)), _) => {
                     output.push_str(&format!("{{{{{}}}}}", flow_variable_name(name)))
                 }
-                (None, Some((_, placeholder))) => output.push_str(&format!("{{{{{placeholder}}}}}")),
+                (None, Some((_, placeholder))) => {
+                    output.push_str(&format!("{{{{{placeholder}}}}}"))
+                }
                 (None, None) if name.starts_with('$') => {
                     return Err(format!(
                         "a check has nothing like `{{{{{name}}}}}`. Add --value '{name}=VALUE'"
                     ));
                 }
-                (Some(Variable::Secret), _) => {
-                    output.push_str(&draft.secret_placeholder(&name::secret_env_var(self.prefix, name)))
-                }
-                _ if is_credential || is_secret => {
-                    output.push_str(&draft.secret_placeholder(&name::secret_env_var(self.prefix, name)))
-                }
+                (Some(Variable::Secret), _) => output
+                    .push_str(&draft.secret_placeholder(&name::secret_env_var(self.prefix, name))),
+                _ if is_credential || is_secret => output
+                    .push_str(&draft.secret_placeholder(&name::secret_env_var(self.prefix, name))),
                 (Some(Variable::Unknown), _) => {
                     return Err(format!(
                         "a script sets the variable `{name}`. Add --value {name}=VALUE"

@@ -75,21 +75,31 @@ pub async fn convert(
     }
 
     ensure!(!budget.is_exhausted(), TOO_LARGE_MESSAGE);
-    Ok(Conversion { resources, skipped: imported.omissions, warnings: imported.warnings, unset_variables })
+    Ok(Conversion {
+        resources,
+        skipped: imported.omissions,
+        warnings: imported.warnings,
+        unset_variables,
+    })
 }
 
 async fn import(format: Format, files: Vec<File>, budget: &MemoryBudget) -> Result<ImportOutput> {
     let mut imported = ImportOutput::with_size_limit(MAX_OUTPUT_BYTES);
-    let parse_document = |file: File, parse: ParseFn| exactly_one(parse_file(&file, parse, budget)?, "document");
+    let parse_document =
+        |file: File, parse: ParseFn| exactly_one(parse_file(&file, parse, budget)?, "document");
     match format {
         Format::Gatus => gatus::import(&parse_documents(&files, budget)?, &mut imported),
         Format::Blackbox => blackbox::import(&parse_documents(&files, budget)?, &mut imported),
         Format::Openstatus => {
-            imported = openstatus::convert_into(&parse_document(exactly_one(files, "file")?, file::parse)?, imported);
+            imported = openstatus::convert_into(
+                &parse_document(exactly_one(files, "file")?, file::parse)?,
+                imported,
+            );
         }
         Format::Openapi(options) => {
             let parse: ParseFn = |text, max_nodes| Ok(vec![openapi::parse(text, max_nodes)?]);
-            let root = openapi::extract_document(parse_document(exactly_one(files, "file")?, parse)?);
+            let root =
+                openapi::extract_document(parse_document(exactly_one(files, "file")?, parse)?);
             imported = openapi::convert_into(&root, None, &options, imported)?;
         }
         Format::Postman(options) => {
@@ -98,8 +108,12 @@ async fn import(format: Format, files: Vec<File>, budget: &MemoryBudget) -> Resu
                 .collect::<Result<Vec<_>>>()?
                 .into_iter()
                 .partition::<Vec<_>, _>(postman::is_environment);
-            imported =
-                postman::convert_into(&exactly_one(collections, "collection")?, &environments, &options, imported)?;
+            imported = postman::convert_into(
+                &exactly_one(collections, "collection")?,
+                &environments,
+                &options,
+                imported,
+            )?;
         }
         Format::Urls => {
             let file = exactly_one(files, "file")?;
@@ -108,10 +122,10 @@ async fn import(format: Format, files: Vec<File>, budget: &MemoryBudget) -> Resu
         Format::UptimeKuma => {
             let file = exactly_one(files, "file")?;
             let backup = if file.content.starts_with(uptime_kuma::SQLITE_MAGIC) {
-uptime_kuma::database::read_upload(file, budget).await?
-} else {
-parse_document(file, file::parse)?
-};
+                uptime_kuma::database::read_upload(file, budget).await?
+            } else {
+                parse_document(file, file::parse)?
+            };
             imported = uptime_kuma::import_into(&backup, imported);
         }
     }

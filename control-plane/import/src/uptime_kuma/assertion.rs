@@ -54,7 +54,9 @@ pub(super) fn convert_json_query(entry: &KumaMonitor) -> Option<String> {
 pub(super) fn convert_dns_conditions(entry: &KumaMonitor) -> Option<String> {
     let predicate = join_conditions(&lenient::from_value::<Vec<Condition>>(&entry.conditions)?)?;
     match entry.dns_resolve_type {
-        RecordType::A | RecordType::Aaaa => Some(format!("dns.answers.exists(record, {predicate})")),
+        RecordType::A | RecordType::Aaaa => {
+            Some(format!("dns.answers.exists(record, {predicate})"))
+        }
         RecordType::Txt => {
             Some(format!("dns.text_parts.exists(parts, parts.exists(record, {predicate}))"))
         }

@@ -1,6 +1,6 @@
 //! Reads an Uptime Kuma SQLite database into the JSON backup format.
 
-use crate::upload::{MemoryBudget, File, TOO_LARGE_MESSAGE};
+use crate::upload::{File, MemoryBudget, TOO_LARGE_MESSAGE};
 use anyhow::{Context, Result};
 use futures_util::TryStreamExt;
 use serde_json::{Value, json};
@@ -14,7 +14,8 @@ const TAGS_SQL: &str = "(SELECT json_group_array(json_object('name', name, 'valu
     (SELECT substr(tag.name, 1, 1000) AS name, substr(monitor_tag.value, 1, 1000) AS value
     FROM monitor_tag JOIN tag ON tag.id = monitor_tag.tag_id WHERE monitor_tag.monitor_id = monitor.id
     LIMIT 1000))";
-const NOTIFICATION_IDS_SQL: &str = "(SELECT json_group_array(notification_id) FROM monitor_notification
+const NOTIFICATION_IDS_SQL: &str =
+    "(SELECT json_group_array(notification_id) FROM monitor_notification
     WHERE monitor_id = monitor.id)";
 /// Selects status pages with their groups and each group's monitor IDs.
 const PAGES_SQL: &str = "SELECT json_object('name', slug, 'title', title, 'published', published,
@@ -71,7 +72,8 @@ async fn read_as_backup(
 
     // Check which tables exist, because older versions of Uptime Kuma lack some of them.
     let tables = fetch_rows(TABLES_SQL).await?;
-    let has_tables = |names: &[&str]| names.iter().all(|name| tables.contains(&json!({ "name": name })));
+    let has_tables =
+        |names: &[&str]| names.iter().all(|name| tables.contains(&json!({ "name": name })));
     anyhow::ensure!(
         has_tables(&["monitor"]),
         "{} is not a database of Uptime Kuma: it has no table `monitor`",
@@ -79,9 +81,11 @@ async fn read_as_backup(
     );
 
     let tags = if has_tables(&["tag", "monitor_tag"]) { TAGS_SQL } else { "NULL" };
-    let notification_ids = if has_tables(&["monitor_notification"]) { NOTIFICATION_IDS_SQL } else { "NULL" };
+    let notification_ids =
+        if has_tables(&["monitor_notification"]) { NOTIFICATION_IDS_SQL } else { "NULL" };
     let extra_columns = format!("{tags} AS tags, {notification_ids} AS notificationIDList");
-    let monitors = fetch_rows(&format!("SELECT *, {extra_columns} FROM monitor ORDER BY id")).await?;
+    let monitors =
+        fetch_rows(&format!("SELECT *, {extra_columns} FROM monitor ORDER BY id")).await?;
 
     let mut pages = Vec::<Value>::new();
     let mut notifications = Vec::new();

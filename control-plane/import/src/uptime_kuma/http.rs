@@ -36,7 +36,8 @@ pub(super) fn convert(entry: &KumaMonitor, monitor_type: &str) -> Result<Draft, 
         spec.warn.certificate_days = Some(CERTIFICATE_WARNING_DAYS);
     }
 
-    let has_content_type = spec.http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
+    let has_content_type =
+        spec.http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
     if entry.body.as_ref().is_some_and(|body| !body.trim().is_empty()) && !has_content_type {
         let media_type = match entry.http_body_encoding.as_deref() {
             Some("form") => "application/x-www-form-urlencoded",

@@ -13,7 +13,7 @@ mod tests;
 use super::file::read_document;
 use super::imported::{ImportOutput, slugify, string_field_or};
 use super::lenient;
-use super::resource::{Group, Component, StatusPage};
+use super::resource::{Component, Group, StatusPage};
 use anyhow::{Context, Result};
 use hyperverge_control_core::status_page::{MAX_COMPONENTS, MAX_TITLE_CHARS};
 use notification::Channels;
@@ -65,7 +65,11 @@ pub async fn read(path: &Path) -> Result<ImportOutput> {
     std::fs::File::open(path)
         .and_then(|file| file.take(SQLITE_MAGIC.len() as u64).read_to_end(&mut magic))
         .with_context(|| format!("reading {}", path.display()))?;
-    Ok(convert(&if magic == SQLITE_MAGIC { database::read(path).await? } else { read_document(path)? }))
+    Ok(convert(&if magic == SQLITE_MAGIC {
+        database::read(path).await?
+    } else {
+        read_document(path)?
+    }))
 }
 
 pub(super) fn convert(file: &Value) -> ImportOutput {
@@ -73,7 +77,8 @@ pub(super) fn convert(file: &Value) -> ImportOutput {
 }
 
 pub(super) fn import_into(file: &Value, mut imported: ImportOutput) -> ImportOutput {
-    let parsed = imported.parse_section("the file", &to_backup_format(file), |key, _| key == "version");
+    let parsed =
+        imported.parse_section("the file", &to_backup_format(file), |key, _| key == "version");
     let backup: Backup = parsed.unwrap_or_default();
     let entries = match backup.monitor_list {
         Value::Null => Vec::new(),
@@ -102,7 +107,11 @@ pub(super) fn import_into(file: &Value, mut imported: ImportOutput) -> ImportOut
     }
 
     for entry in &backup.pages {
-        let page = imported.parse_section(&string_field_or(entry, "name", "status page"), entry, |_, _| false);
+        let page = imported.parse_section(
+            &string_field_or(entry, "name", "status page"),
+            entry,
+            |_, _| false,
+        );
         imported.pages.extend(page.map(|page| convert_status_page(page, &names)));
     }
     imported
@@ -127,7 +136,10 @@ fn is_paused(entry: &Value) -> bool {
 fn paused_group_descendants(entries: &[Value]) -> BTreeSet<String> {
     let mut children: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for entry in entries.iter().filter(|entry| !lenient::is_empty(&entry["id"])) {
-        children.entry(string_field_or(entry, "parent", "")).or_default().push(string_field_or(entry, "id", ""));
+        children
+            .entry(string_field_or(entry, "parent", ""))
+            .or_default()
+            .push(string_field_or(entry, "id", ""));
     }
     children.remove("");
 

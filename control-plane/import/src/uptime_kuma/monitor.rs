@@ -33,7 +33,10 @@ pub(super) fn convert(entry: KumaMonitor, channels: &Channels) -> Result<Draft, 
     spec.interval = to_span(entry.interval).unwrap_or(spec.interval);
     spec.enabled &= entry.active.unwrap_or(true);
     for tag in &entry.tags {
-        spec.labels.insert(slugify(&string_field_or(tag, "name", "")), string_field_or(tag, "value", "yes"));
+        spec.labels.insert(
+            slugify(&string_field_or(tag, "name", "")),
+            string_field_or(tag, "value", "yes"),
+        );
     }
 
     if spec.kind != Kind::Heartbeat {
@@ -103,7 +106,8 @@ fn convert_ntp(entry: &KumaMonitor) -> Draft {
 fn convert_dns(entry: &KumaMonitor) -> Draft {
     let mut draft = Draft::new(Kind::Dns, &entry.hostname);
     // The field can list several servers, but only the first is needed.
-    let server = entry.dns_resolve_server.split(',').map(str::trim).find(|server| !server.is_empty());
+    let server =
+        entry.dns_resolve_server.split(',').map(str::trim).find(|server| !server.is_empty());
     let port = entry.port.filter(|port| *port != 53);
     draft.spec.dns.server = server.map(|server| join_host_port(server, port));
     if server.is_none() && port.is_some() {

@@ -38,7 +38,8 @@ const SERVICES: [ProviderMapping; 11] = [
 ];
 /// Unsupported settings that are reported, because without them a channel would fail or reach
 /// different recipients.
-const SIGNIFICANT_SETTINGS: [&str; 5] = ["ntfyusername", "mattermostchannel", "smtpBCC", "smtpCC", "threadId"];
+const SIGNIFICANT_SETTINGS: [&str; 5] =
+    ["ntfyusername", "mattermostchannel", "smtpBCC", "smtpCC", "threadId"];
 
 /// Maps Uptime Kuma notification IDs to channel names.
 pub(super) struct Channels(BTreeMap<String, String>);
@@ -52,7 +53,8 @@ impl Channels {
             let parsed = entry["config"].as_str().and_then(|text| serde_json::from_str(text).ok());
             let settings: Value = parsed.unwrap_or_else(|| entry.clone());
             let name = string_field_or(entry, "name", "channel");
-            let channel = Channel::new(&SERVICES, &string_field_or(&settings, "type", ""), &settings);
+            let channel =
+                Channel::new(&SERVICES, &string_field_or(&settings, "type", ""), &settings);
             let channel = channel.map(|mut channel| {
                 channel.enabled = lenient::from_value(&entry["active"]).unwrap_or(true);
                 channel
@@ -61,7 +63,8 @@ impl Channels {
                 continue;
             };
 
-            for key in SIGNIFICANT_SETTINGS.iter().filter(|key| !lenient::is_empty(&settings[key])) {
+            for key in SIGNIFICANT_SETTINGS.iter().filter(|key| !lenient::is_empty(&settings[key]))
+            {
                 imported.add_omission(&name, format!("the option `{key}`"));
             }
             names.insert(string_field_or(entry, "id", ""), channel);

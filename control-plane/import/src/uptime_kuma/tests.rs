@@ -143,5 +143,8 @@ monitorList: [{ name: a, url: "https://a.example", notificationIDList: { "1": tr
         r#"[{ name: a, target: "https://a.example", notify: [phone] }]"#,
         &report,
     );
-    assert_eq!(resource::from_channel(&imported.channels[0])["config"]["url"], "https://a.example/b");
+    assert_eq!(
+        resource::from_channel(&imported.channels[0])["config"]["url"],
+        "https://a.example/b"
+    );
 }

@@ -6,8 +6,8 @@ mod tests;
 
 use crate::draft::{Draft, DurationValue};
 use crate::imported::{ImportOutput, display_title};
-use crate::name::{make_unique, with_hash_suffix, slugify, to_kebab_case};
-use crate::{side_effects, lenient};
+use crate::name::{make_unique, slugify, to_kebab_case, with_hash_suffix};
+use crate::{lenient, side_effects};
 use anyhow::{Result, ensure};
 use hyperverge_protocol::monitor::{Kind, StatusRange};
 use serde_json::json;
@@ -23,7 +23,11 @@ pub fn convert(text: &str, file_name: &str) -> Result<ImportOutput> {
     import_into(text, file_name, ImportOutput::default())
 }
 
-pub(crate) fn import_into(text: &str, file_name: &str, mut imported: ImportOutput) -> Result<ImportOutput> {
+pub(crate) fn import_into(
+    text: &str,
+    file_name: &str,
+    mut imported: ImportOutput,
+) -> Result<ImportOutput> {
     let rows = table::parse_rows(text, file_name, &mut imported)?;
     ensure!(rows.len() <= MAX_ROWS, "the list has more than {MAX_ROWS} rows");
 
@@ -40,8 +44,10 @@ pub(crate) fn import_into(text: &str, file_name: &str, mut imported: ImportOutpu
         }
     }
 
-    let names: Vec<_> =
-        drafts.iter().map(|(_, draft)| (draft.spec.name.clone(), draft.spec.target.as_str())).collect();
+    let names: Vec<_> = drafts
+        .iter()
+        .map(|(_, draft)| (draft.spec.name.clone(), draft.spec.target.as_str()))
+        .collect();
     for (name, (location, draft)) in make_unique(&names).into_iter().zip(drafts) {
         imported.add_named_monitor(&name, &location, Ok(draft));
     }
@@ -66,7 +72,8 @@ fn parse_url(cell: &str) -> Option<(String, Url)> {
 
 fn convert_row(row: &Row) -> Result<Draft, String> {
     let cell = row.get(Column::Url).ok_or("it has no URL")?;
-    let (target, url) = parse_url(cell).ok_or("it has no URL such as https://example.com/health")?;
+    let (target, url) =
+        parse_url(cell).ok_or("it has no URL such as https://example.com/health")?;
     let mut draft = Draft::new(Kind::Http, &target);
 
     let host_and_path = format!("{} {}", url.host_str().unwrap_or_default(), url.path());
@@ -82,19 +89,24 @@ fn convert_row(row: &Row) -> Result<Draft, String> {
         None => Ok(None),
         Some(cell) => match lenient::from_value(&json!(cell.replace(' ', ""))) {
             // Reject values such as `1.000`, which a spreadsheet may use for one thousand seconds.
-            Some(known @ DurationValue::Literal(_)) if !has_thousands_separator(cell) => Ok(Some(known)),
+            Some(known @ DurationValue::Literal(_)) if !has_thousands_separator(cell) => {
+                Ok(Some(known))
+            }
             _ => Err(format!("its {name} `{cell}` must be a duration, such as 30s or 5m")),
         },
     };
-    draft.set_interval_and_timeout(parse_period(Column::Interval, "interval")?, parse_period(Column::Timeout, "timeout")?);
+    draft.set_interval_and_timeout(
+        parse_period(Column::Interval, "interval")?,
+        parse_period(Column::Timeout, "timeout")?,
+    );
 
     let (numeric, non_numeric): (Vec<_>, Vec<_>) = row
         .get(Column::Status)
         .into_iter()
         .partition(|value| value.contains(|c: char| c.is_ascii_digit()));
-    draft
-        .omissions
-        .extend(non_numeric.iter().map(|cell| format!("its status `{cell}`, which is no status of HTTP")));
+    draft.omissions.extend(
+        non_numeric.iter().map(|cell| format!("its status `{cell}`, which is no status of HTTP")),
+    );
     if let [cell] = numeric[..] {
         let ranges = split_list(cell)
             .flat_map(str::split_whitespace)

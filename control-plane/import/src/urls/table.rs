@@ -47,31 +47,37 @@ impl Row {
 /// A line number and the cells on that line.
 type Record = (u64, Vec<String>);
 
-pub(super) fn parse_rows(text: &str, file_name: &str, imported: &mut ImportOutput) -> Result<Vec<Row>> {
+pub(super) fn parse_rows(
+    text: &str,
+    file_name: &str,
+    imported: &mut ImportOutput,
+) -> Result<Vec<Row>> {
     if text.starts_with("PK\u{3}\u{4}") || text.contains('\0') {
         bail!("{file_name} is not a text file; save a spreadsheet as CSV");
     }
     let text = &text.replace("\r\n", "\n").replace('\r', "\n");
 
     let candidates = DELIMITERS.into_iter().filter_map(|delimiter| {
-        let mut leading_records = parse_records(text, delimiter).take(MAX_HEADER_SEARCH_ROWS).enumerate();
-        let headers =
-            leading_records.by_ref().take_while(|(_, (_, cells))| !cells.iter().any(|cell| cell.contains("://")));
+        let mut leading_records =
+            parse_records(text, delimiter).take(MAX_HEADER_SEARCH_ROWS).enumerate();
+        let headers = leading_records
+            .by_ref()
+            .take_while(|(_, (_, cells))| !cells.iter().any(|cell| cell.contains("://")));
         let headers = headers.map(|(index, (_, cells))| (find_columns(&cells), index, cells));
-        let (columns, header_index, header) =
-            headers.filter(|candidate| candidate.0.contains_key(&Column::Url)).max_by_key(|candidate| candidate.0.len())?;
+        let (columns, header_index, header) = headers
+            .filter(|candidate| candidate.0.contains_key(&Column::Url))
+            .max_by_key(|candidate| candidate.0.len())?;
         Some((delimiter, columns, header_index, header))
     });
-    let Some((delimiter, columns, header_index, header)) = candidates.max_by_key(|candidate| (candidate.1.len(), candidate.3.len()))
+    let Some((delimiter, columns, header_index, header)) =
+        candidates.max_by_key(|candidate| (candidate.1.len(), candidate.3.len()))
     else {
         return Ok(parse_headerless(text, file_name, imported));
     };
 
-    for (_, heading) in header
-        .iter()
-        .enumerate()
-        .filter(|(index, heading)| !heading.is_empty() && !columns.values().any(|used| used == index))
-    {
+    for (_, heading) in header.iter().enumerate().filter(|(index, heading)| {
+        !heading.is_empty() && !columns.values().any(|used| used == index)
+    }) {
         imported.add_omission("the header", format!("the column `{heading}`"));
     }
 
@@ -81,7 +87,8 @@ pub(super) fn parse_rows(text: &str, file_name: &str, imported: &mut ImportOutpu
     }
 
     let mut rows = Vec::new();
-    for (line, cells) in parse_records(text, delimiter).skip(header_index + 1).filter(|(_, cells)| *cells != header)
+    for (line, cells) in
+        parse_records(text, delimiter).skip(header_index + 1).filter(|(_, cells)| *cells != header)
     {
         if cells.iter().skip(header.len()).any(|cell| !cell.is_empty()) {
             let reason =
@@ -96,7 +103,8 @@ pub(super) fn parse_rows(text: &str, file_name: &str, imported: &mut ImportOutpu
 }
 
 fn find_columns(header: &[String]) -> BTreeMap<Column, usize> {
-    let header: Vec<String> = header.iter().map(|heading| to_kebab_case(&heading.replace("URLs", "urls"))).collect();
+    let header: Vec<String> =
+        header.iter().map(|heading| to_kebab_case(&heading.replace("URLs", "urls"))).collect();
     let find_exact = |name: &str| {
         header.iter().zip(0..).find(|(heading, _)| *heading == name).map(|(_, index)| index)
     };
@@ -109,7 +117,14 @@ fn find_columns(header: &[String]) -> BTreeMap<Column, usize> {
             _ => None,
         };
         let mut aliases = aliases.split(' ');
-        Some((column, aliases.next().and_then(find_exact).or(compound).or_else(|| aliases.find_map(find_exact))?))
+        Some((
+            column,
+            aliases
+                .next()
+                .and_then(find_exact)
+                .or(compound)
+                .or_else(|| aliases.find_map(find_exact))?,
+        ))
     };
     HEADINGS.into_iter().filter_map(locate).collect()
 }
@@ -121,14 +136,19 @@ fn parse_records(text: &str, delimiter: u8) -> impl Iterator<Item = Record> {
         reader.delimiter(delimiter).has_headers(false).flexible(true).from_reader(text.as_bytes());
 
     let parsed = reader.into_records().flatten().map(|record| {
-        let start = record.position().map_or((1, 0), |position| (position.line(), position.byte() as usize));
+        let start = record
+            .position()
+            .map_or((1, 0), |position| (position.line(), position.byte() as usize));
         // The reader reports the position before any preceding blank lines, so add them to the line
         // number.
         let blank_lines =
             text.get(start.1..).unwrap_or_default().bytes().take_while(|b| *b == b'\n').count();
         let cell = |cell: &str| {
             let cell = cell.trim();
-            cell.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell).to_owned()
+            cell.strip_prefix('"')
+                .and_then(|rest| rest.strip_suffix('"'))
+                .unwrap_or(cell)
+                .to_owned()
         };
         (start.0 + blank_lines as u64, record.iter().map(cell).collect::<Vec<_>>())
     });
@@ -161,7 +181,10 @@ fn parse_headerless(text: &str, file_name: &str, imported: &mut ImportOutput) ->
         let separator = char::from(*delimiter);
         let is_delimited = |line: &str| match line.split_once(separator) {
             Some((first, _)) => {
-                is_csv || separator == '\t' || !first.contains("://") || first.matches('/').count() == 2
+                is_csv
+                    || separator == '\t'
+                    || !first.contains("://")
+                    || first.matches('/').count() == 2
             }
             None => false,
         };
@@ -171,8 +194,12 @@ fn parse_headerless(text: &str, file_name: &str, imported: &mut ImportOutput) ->
     };
 
     match DELIMITERS.into_iter().find(delimits_all_lines) {
-        Some(delimiter) => parse_records(text, delimiter).map(|record| infer_row(record, imported)).collect(),
-        None => tokenize_lines(text).map(|record| infer_row(split_url_and_name(record), imported)).collect(),
+        Some(delimiter) => {
+            parse_records(text, delimiter).map(|record| infer_row(record, imported)).collect()
+        }
+        None => tokenize_lines(text)
+            .map(|record| infer_row(split_url_and_name(record), imported))
+            .collect(),
     }
 }
 
@@ -195,8 +222,10 @@ fn infer_row((line, mut cells): Record, imported: &mut ImportOutput) -> Row {
         .position(|cell| cell.contains("://"))
         .or_else(|| cells.iter().rposition(|cell| parse_url(cell).is_some()));
     let url = url_index.map(|index| (Column::Url, cells.remove(index)));
-    let name =
-        cells.iter().position(|cell| !cell.contains("://")).map(|index| (Column::Name, cells.remove(index)));
+    let name = cells
+        .iter()
+        .position(|cell| !cell.contains("://"))
+        .map(|index| (Column::Name, cells.remove(index)));
 
     if url.is_some() && !cells.is_empty() {
         let reason = "its further cells: write one URL in a line, or add a header such as `name,url,interval`";

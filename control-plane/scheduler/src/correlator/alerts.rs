@@ -42,11 +42,13 @@ pub(super) async fn plan_alerts(
     let (mut snapshot, marks, recipients) =
         load_alerts(tx, organisation_id, request.incidents, now..now).await?;
     let since = snapshot.announced_since.into_iter().chain(request.announced_since);
-    snapshot.announced_since = since.min(); snapshot.evidence = request.evidence;
+    snapshot.announced_since = since.min();
+    snapshot.evidence = request.evidence;
 
     let incidents = snapshot.paging.incidents.values();
-    let incident_info: BTreeMap<IncidentId, _> =
-        incidents.map(|incident| (incident.id, (incident.last_event, incident.monitor_id()))).collect();
+    let incident_info: BTreeMap<IncidentId, _> = incidents
+        .map(|incident| (incident.id, (incident.last_event, incident.monitor_id())))
+        .collect();
 
     let changes = reconcile_alerts(snapshot, &recipients, request.public_url, now);
     let leads = changes.sent.iter().map(|row| row.key.lead);
@@ -97,7 +99,8 @@ impl AlertPlan {
             return Ok(None);
         }
 
-        incidents::record_announcements(tx, organisation_id, &changes.migrated_announcements).await?;
+        incidents::record_announcements(tx, organisation_id, &changes.migrated_announcements)
+            .await?;
         incidents::update_severities(tx, organisation_id, &changes.severity_changes, now).await?;
         incidents::pin_as_warnings(tx, organisation_id, changes.new_warnings.into_iter().collect())
             .await?;

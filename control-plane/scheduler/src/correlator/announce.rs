@@ -7,7 +7,8 @@ use crate::limits::MAX_INCIDENTS_PER_PART;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{
-    self, Input, DeferredBatches, PagingChanges, PagingSnapshot, Plan, DecisionContext, changes_from_plan,
+    self, DecisionContext, DeferredBatches, Input, PagingChanges, PagingSnapshot, Plan,
+    changes_from_plan,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, channels, groups};
@@ -38,8 +39,15 @@ impl<'a> AnnounceRound<'a> {
     ) -> Result<Self, StoreError> {
         let snapshot = load::load_snapshot(tx, organisation_id, lazy_fleet, now).await?;
         let mut input = snapshot.planner_input(now);
-        input.population =
-            neighbours::count_monitors_by_cause(tx, organisation_id, &snapshot, &input, lazy_fleet, now).await?;
+        input.population = neighbours::count_monitors_by_cause(
+            tx,
+            organisation_id,
+            &snapshot,
+            &input,
+            lazy_fleet,
+            now,
+        )
+        .await?;
         let plan = paging::plan(&input, now);
         let deferred = DeferredBatches::new(&input, &plan, MAX_INCIDENTS_PER_PART, now);
         Ok(Self { organisation_id, public_url, now, snapshot, input, plan, deferred })
@@ -47,7 +55,10 @@ impl<'a> AnnounceRound<'a> {
 
     /// Writes everything except the deferred parts, replanning if any incidents have changed since
     /// the snapshot.
-    pub(super) async fn write_first_part(&mut self, tx: &mut Tx) -> Result<AnnounceOutcome, StoreError> {
+    pub(super) async fn write_first_part(
+        &mut self,
+        tx: &mut Tx,
+    ) -> Result<AnnounceOutcome, StoreError> {
         let Self { organisation_id, now, .. } = *self;
         let is_included = |id: &IncidentId| !self.deferred.excluded.contains(id);
         let changed = lock::lock_monitors(tx, organisation_id, &self.snapshot, is_included).await?;
@@ -58,7 +69,9 @@ impl<'a> AnnounceRound<'a> {
         }
 
         let population = self.input.population.clone();
-        let (input, plan) = self.deferred.plan_first_batch(Input { population, ..self.snapshot.planner_input(now) }, now);
+        let (input, plan) = self
+            .deferred
+            .plan_first_batch(Input { population, ..self.snapshot.planner_input(now) }, now);
         write_plan(tx, self, &input, plan).await
     }
 
@@ -70,7 +83,8 @@ impl<'a> AnnounceRound<'a> {
         part: &BTreeSet<IncidentId>,
     ) -> Result<AnnounceOutcome, StoreError> {
         let changed =
-            lock::lock_monitors(tx, self.organisation_id, &self.snapshot, |id| part.contains(id)).await?;
+            lock::lock_monitors(tx, self.organisation_id, &self.snapshot, |id| part.contains(id))
+                .await?;
         let plan =
             self.plan.filter_incidents(&|id| part.contains(id) && !changed.incidents.contains(id));
         write_plan(tx, self, &self.input, plan).await
@@ -96,12 +110,15 @@ async fn write_plan(
             plan.new_groups.iter().map(|form| form.lead).collect(),
         )
         .await?;
-        previous_groups.extend(existing_groups.iter().map(|group| ((group.lead_incident_id, group.quiet), group.id)));
+        previous_groups.extend(
+            existing_groups.iter().map(|group| ((group.lead_incident_id, group.quiet), group.id)),
+        );
     }
 
     let recipients = &channels::load_recipient_resolver(tx, organisation_id, now).await?;
     let context = DecisionContext { recipients, previous_groups, include_evidence: true };
-    let mut changes = changes_from_plan(&round.snapshot, input, plan, context, &mut clock::new_id, now);
+    let mut changes =
+        changes_from_plan(&round.snapshot, input, plan, context, &mut clock::new_id, now);
     apply::store_changes(tx, organisation_id, &changes, now).await?;
 
     let incidents = large_groups::defer_large_groups(tx, organisation_id, &changes, now).await?;

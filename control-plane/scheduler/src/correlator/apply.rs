@@ -64,7 +64,11 @@ pub(super) async fn enqueue_deliveries(
     let mut to_integrations = Vec::new();
     for AlertMessage { channel_id, notice, .. } in &messages {
         let Some((recipients, channel)) = channels.get(channel_id) else { continue };
-        let queue = if channel.kind().info().is_human_facing { &mut to_users } else { &mut to_integrations };
+        let queue = if channel.kind().info().is_human_facing {
+            &mut to_users
+        } else {
+            &mut to_integrations
+        };
         queue.extend(recipients.iter().map(|recipient| NewDelivery {
             organisation_id,
             id: clock::new_id(),
@@ -75,7 +79,8 @@ pub(super) async fn enqueue_deliveries(
         }));
     }
 
-    Ok(deliveries::insert_all(tx, &to_integrations).await? + enqueue_rate_limited(tx, &to_users, &messages).await?)
+    Ok(deliveries::insert_all(tx, &to_integrations).await?
+        + enqueue_rate_limited(tx, &to_users, &messages).await?)
 }
 
 /// Enqueues deliveries to human recipients, who receive a digest instead of a flood of messages.
@@ -88,7 +93,8 @@ async fn enqueue_rate_limited(
     let mut counts: BTreeMap<ChannelId, (usize, usize)> = BTreeMap::new();
     for message in messages {
         let (total, minor) = counts.entry(message.channel_id).or_default();
-        *total += 1; *minor += usize::from(is_minor(&message.notice));
+        *total += 1;
+        *minor += usize::from(is_minor(&message.notice));
     }
 
     let mut enqueued = 0;
@@ -96,12 +102,20 @@ async fn enqueue_rate_limited(
         if deliveries::insert(tx, delivery).await? {
             enqueued += 1;
             let (total, minor) = counts.get(&delivery.channel_id).copied().unwrap_or_default();
-            let is_escalation = delivery.notice.follow_up.as_ref().is_some_and(|follow_up| follow_up.step.is_some());
+            let is_escalation = delivery
+                .notice
+                .follow_up
+                .as_ref()
+                .is_some_and(|follow_up| follow_up.step.is_some());
             // Escalation steps bypass the digest unless there are too many messages, because each
             // is due now and needs its own acknowledgement link.
             if !is_escalation || total > MAX_IMMEDIATE_MESSAGES {
-                deliveries::throttle(tx, delivery, if is_minor(delivery.notice) { minor } else { 1 })
-                    .await?;
+                deliveries::throttle(
+                    tx,
+                    delivery,
+                    if is_minor(delivery.notice) { minor } else { 1 },
+                )
+                .await?;
             }
         }
     }

@@ -28,7 +28,8 @@ pub(super) async fn load_intents(
     // A group must not close while a member's resolution is still pending, so load those intents if
     // any group could close.
     let may_close_group = !groups::list_ready_to_close(tx, organisation_id, 1).await?.is_empty();
-    let limits = IntentLimits { urgent: MAX_CORRELATED_INTENTS, non_urgent: MAX_NON_URGENT_INTENTS };
+    let limits =
+        IntentLimits { urgent: MAX_CORRELATED_INTENTS, non_urgent: MAX_NON_URGENT_INTENTS };
     intents::load_next_batch(tx, organisation_id, may_close_group, now, limits).await
 }
 
@@ -46,14 +47,21 @@ pub(super) async fn load_incidents(
     let mut missing_ids = pending.clone();
     if loaded.len() as i64 == MAX_CONTEXT_ROWS {
         missing_ids.extend(
-            incidents::list_grouping_candidates(tx, organisation_id, recent_since, MAX_CORRELATED_INCIDENTS).await?,
+            incidents::list_grouping_candidates(
+                tx,
+                organisation_id,
+                recent_since,
+                MAX_CORRELATED_INCIDENTS,
+            )
+            .await?,
         );
     }
     for incident in &loaded {
         missing_ids.remove(&incident.id);
     }
 
-    loaded.extend(incidents::get_many(tx, organisation_id, missing_ids.into_iter().collect()).await?);
+    loaded
+        .extend(incidents::get_many(tx, organisation_id, missing_ids.into_iter().collect()).await?);
     Ok(loaded)
 }
 

@@ -53,9 +53,18 @@ pub(super) async fn load_snapshot(
 ) -> Result<FleetSnapshot, StoreError> {
     let regions = assignments::list_active_regions(tx, organisation_id).await?;
     Ok(FleetSnapshot {
-        private_regions: regions.iter().filter(|region| region.is_private).map(|region| region.id).collect(),
+        private_regions: regions
+            .iter()
+            .filter(|region| region.is_private)
+            .map(|region| region.id)
+            .collect(),
         regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
-        assignments: target_observations::load_agent_regions(tx, organisation_id, monitor_ids.clone()).await?,
+        assignments: target_observations::load_agent_regions(
+            tx,
+            organisation_id,
+            monitor_ids.clone(),
+        )
+        .await?,
         monitors: monitors::load_enabled(tx, organisation_id, monitor_ids).await?,
         ..FleetSnapshot::default()
     })

@@ -21,7 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let mut due = load_due_marks(shared).await?;
     let fully_marked = due.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
-    let fully_marked: Vec<OrganisationId> = fully_marked.map(|(organisation_id, _)| *organisation_id).collect();
+    let fully_marked: Vec<OrganisationId> =
+        fully_marked.map(|(organisation_id, _)| *organisation_id).collect();
     for organisation_id in &fully_marked {
         let mut tx = shared.store.begin().await?;
         marks::expand_wildcards(&mut tx, *organisation_id).await?;
@@ -60,7 +61,10 @@ async fn load_group_sizes(
     groups::sizes_by_incident(&mut tx, organisation_id, incidents.iter().copied().collect()).await
 }
 
-async fn acquire_lease_if_needed(shared: &Shared, organisation_id: OrganisationId) -> Result<bool, StoreError> {
+async fn acquire_lease_if_needed(
+    shared: &Shared,
+    organisation_id: OrganisationId,
+) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     if !states::has_more_streaks_than(&mut tx, organisation_id, HUGE_OUTAGE_THRESHOLD).await? {
         return Ok(true);
@@ -68,7 +72,8 @@ async fn acquire_lease_if_needed(shared: &Shared, organisation_id: OrganisationI
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    let lease = FOLLOW_UPS.acquire_organisation_lease(&mut tx, organisation_id, shared.instance_id).await?;
+    let lease =
+        FOLLOW_UPS.acquire_organisation_lease(&mut tx, organisation_id, shared.instance_id).await?;
     tx.commit().await?;
     Ok(lease.is_some())
 }
@@ -79,7 +84,9 @@ async fn load_due_marks(
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let mut due = BTreeMap::<_, BTreeSet<_>>::new();
-    for (organisation_id, incident_id) in marks::list_due(&mut tx, now, MAX_FOLLOW_UPS_PER_RUN).await? {
+    for (organisation_id, incident_id) in
+        marks::list_due(&mut tx, now, MAX_FOLLOW_UPS_PER_RUN).await?
+    {
         due.entry(organisation_id).or_default().insert(incident_id);
     }
     Ok(due)
@@ -92,8 +99,11 @@ async fn reconcile_batch(
     incidents: Vec<IncidentId>,
 ) -> Result<BTreeSet<IncidentId>, StoreError> {
     let settings = shared.settings();
-    let request =
-        ReconcileScope { incidents, public_url: &settings.server.public_url, ..ReconcileScope::default() };
+    let request = ReconcileScope {
+        incidents,
+        public_url: &settings.server.public_url,
+        ..ReconcileScope::default()
+    };
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;

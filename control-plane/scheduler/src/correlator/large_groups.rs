@@ -1,9 +1,9 @@
 //! Limits the number of group members reconciled per transaction, since reconciling an incident
 //! loads its whole group.
 
-use crate::limits::{MAX_INLINE_GROUP_MEMBERS, MAX_FOLLOW_UP_MEMBERS, FOLLOW_UP_BATCH_SIZE};
+use crate::limits::{FOLLOW_UP_BATCH_SIZE, MAX_FOLLOW_UP_MEMBERS, MAX_INLINE_GROUP_MEMBERS};
 use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
-use hyperverge_control_core::paging::{ReconcileRequest, PagingChanges};
+use hyperverge_control_core::paging::{PagingChanges, ReconcileRequest};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, Tx, groups};
@@ -19,10 +19,10 @@ pub(super) async fn defer_large_groups(
 ) -> Result<Vec<IncidentId>, StoreError> {
     let ids: Vec<GroupId> = changes.to_reconcile.keys().flatten().copied().collect();
     let sizes = if ids.is_empty() {
-BTreeMap::new()
-} else {
-groups::load_sizes(tx, organisation_id, ids).await?
-};
+        BTreeMap::new()
+    } else {
+        groups::load_sizes(tx, organisation_id, ids).await?
+    };
 
     let mut deferred = Vec::new();
     let mut immediate = Vec::new();
@@ -31,14 +31,21 @@ groups::load_sizes(tx, organisation_id, ids).await?
         let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
         // New groups are sized on their own, so that other groups don't delay a small group's first
         // notification.
-        let is_new = group.is_none_or(|id| changes.new_groups.values().any(|formed| formed.id == id));
+        let is_new =
+            group.is_none_or(|id| changes.new_groups.values().any(|formed| formed.id == id));
         let total = if is_new { members } else { member_count + members };
-        if total > MAX_INLINE_GROUP_MEMBERS && let Some(id) = incidents.first() {
-deferred.push(ReconcileRequest { incident_id: *id, due_at: Timestamp::UNIX_EPOCH, announced_since: Some(now) });
-} else {
-                member_count += if is_new { 0 } else { members };
-                immediate.extend(incidents);
-            }
+        if total > MAX_INLINE_GROUP_MEMBERS
+            && let Some(id) = incidents.first()
+        {
+            deferred.push(ReconcileRequest {
+                incident_id: *id,
+                due_at: Timestamp::UNIX_EPOCH,
+                announced_since: Some(now),
+            });
+        } else {
+            member_count += if is_new { 0 } else { members };
+            immediate.extend(incidents);
+        }
     }
 
     marks::insert(tx, organisation_id, &deferred).await?;
@@ -49,7 +56,10 @@ deferred.push(ReconcileRequest { incident_id: *id, due_at: Timestamp::UNIX_EPOCH
 /// least one.
 ///
 /// `group_sizes` maps each incident to the size of its group.
-pub(super) fn take_batch(marked: &mut BTreeSet<IncidentId>, group_sizes: &BTreeMap<IncidentId, u32>) -> Vec<IncidentId> {
+pub(super) fn take_batch(
+    marked: &mut BTreeSet<IncidentId>,
+    group_sizes: &BTreeMap<IncidentId, u32>,
+) -> Vec<IncidentId> {
     let mut batch = Vec::new();
     let mut member_count = 0;
     while batch.len() < FOLLOW_UP_BATCH_SIZE
@@ -69,7 +79,8 @@ mod tests {
     #[test]
     fn batches_are_limited_by_group_size_and_incident_count() {
         let mut marked: BTreeSet<IncidentId> = (0..300).map(IncidentId::from_u128).collect();
-        let sizes = [3 * MAX_FOLLOW_UP_MEMBERS, MAX_FOLLOW_UP_MEMBERS / 2, MAX_FOLLOW_UP_MEMBERS / 2];
+        let sizes =
+            [3 * MAX_FOLLOW_UP_MEMBERS, MAX_FOLLOW_UP_MEMBERS / 2, MAX_FOLLOW_UP_MEMBERS / 2];
         let group_sizes = marked.iter().copied().zip(sizes).collect();
         let counts = [(); 4].map(|()| take_batch(&mut marked, &group_sizes).len());
         assert_eq!(counts, [1, 2, FOLLOW_UP_BATCH_SIZE, 297 - FOLLOW_UP_BATCH_SIZE]);

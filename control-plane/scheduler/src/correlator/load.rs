@@ -7,7 +7,7 @@ use crate::limits;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    MonitorFacts, PagingSnapshot, ParentFacts, AlertDeliveryStatus, PendingIntent, QueuedIntent,
+    AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, PendingIntent, QueuedIntent,
     is_certificate_related,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
@@ -15,8 +15,8 @@ use hyperverge_control_services::alerts::{load_affected_monitors, load_monitor_f
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::intents::PendingIntentRow as StoredIntent;
 use hyperverge_control_store::{
-    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, target_observations, states,
-    suppressions, upgrades,
+    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, states, suppressions,
+    target_observations, upgrades,
 };
 use hyperverge_protocol::wire;
 use prost::Message;
@@ -33,7 +33,8 @@ pub(super) async fn load_snapshot(
     now: Timestamp,
 ) -> Result<PagingSnapshot, StoreError> {
     let pending_intents = candidates::load_intents(tx, organisation_id, now).await?;
-    let pending_ids: BTreeSet<IncidentId> = pending_intents.iter().map(|entry| entry.intent.incident_id).collect();
+    let pending_ids: BTreeSet<IncidentId> =
+        pending_intents.iter().map(|entry| entry.intent.incident_id).collect();
     let loaded = candidates::load_incidents(tx, organisation_id, &pending_ids, now).await?;
     let mut incidents: BTreeMap<IncidentId, Incident> =
         loaded.into_iter().map(|incident| (incident.id, incident)).collect();
@@ -46,29 +47,47 @@ pub(super) async fn load_snapshot(
 
     let pending = incidents.values().filter(|incident| pending_ids.contains(&incident.id));
     let pending_monitors: Vec<MonitorId> = pending.filter_map(Incident::monitor_id).collect();
-    let monitors = load_monitors(tx, organisation_id, &incidents, (&pending_monitors, pending_ids.is_empty()), now);
+    let monitors = load_monitors(
+        tx,
+        organisation_id,
+        &incidents,
+        (&pending_monitors, pending_ids.is_empty()),
+        now,
+    );
     let mut monitors = monitors.await?;
 
     loop {
-        let parents = candidates::load_parent_outages(tx, organisation_id, &monitors).await?.into_iter();
+        let parents =
+            candidates::load_parent_outages(tx, organisation_id, &monitors).await?.into_iter();
         let parents = parents.filter(|incident| !incidents.contains_key(&incident.id));
-        let parents: BTreeMap<IncidentId, Incident> = parents.map(|incident| (incident.id, incident)).collect();
+        let parents: BTreeMap<IncidentId, Incident> =
+            parents.map(|incident| (incident.id, incident)).collect();
         if parents.is_empty() {
             break;
         }
-        monitors.extend(self::load_monitors(tx, organisation_id, &parents, (&[], false), now).await?);
+        monitors
+            .extend(self::load_monitors(tx, organisation_id, &parents, (&[], false), now).await?);
         incidents.extend(parents);
     }
 
-    let parent_names = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
+    let parent_names =
+        monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
     let parent_names = parent_names.collect();
-    let delivery_states = load_delivery_states(tx, organisation_id, &incidents, &parent_names).await?;
+    let delivery_states =
+        load_delivery_states(tx, organisation_id, &incidents, &parent_names).await?;
     let pending_incidents: Vec<&Incident> =
         incidents.values().filter(|incident| pending_ids.contains(&incident.id)).collect();
     Ok(PagingSnapshot {
-        region_last_healthy_at: offline::last_success_by_region(tx, organisation_id, &pending_incidents, lazy_fleet, now)
+        region_last_healthy_at: offline::last_success_by_region(
+            tx,
+            organisation_id,
+            &pending_incidents,
+            lazy_fleet,
+            now,
+        )
+        .await?,
+        offline_regions: offline::load_offline_regions(tx, organisation_id, &pending_incidents)
             .await?,
-        offline_regions: offline::load_offline_regions(tx, organisation_id, &pending_incidents).await?,
         affected: load_affected_monitors(tx, organisation_id, &pending_incidents).await?,
         fully_suppressed: find_fully_suppressed(tx, organisation_id, &pending_incidents).await?,
         upgraded_at: upgrades::applied_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
@@ -90,15 +109,25 @@ async fn load_delivery_states(
     incidents: &BTreeMap<IncidentId, Incident>,
     names: &BTreeSet<String>,
 ) -> Result<BTreeMap<IncidentId, AlertDeliveryStatus>, StoreError> {
-    let outages = incidents.values().filter(|incident| incident.paged && names.contains(&incident.subject_name));
+    let outages = incidents
+        .values()
+        .filter(|incident| incident.paged && names.contains(&incident.subject_name));
     let outages: Vec<&Incident> = outages.collect();
-    let by_incident =
-        alerts::load_delivery_statuses(tx, organisation_id, outages.iter().map(|incident| incident.id).collect()).await?;
+    let by_incident = alerts::load_delivery_statuses(
+        tx,
+        organisation_id,
+        outages.iter().map(|incident| incident.id).collect(),
+    )
+    .await?;
 
     let best_state = |incident: &&Incident| {
         let best = by_incident.get(&incident.id).and_then(|channels| channels.values().max());
         // A grouped incident may have no alerts yet, because large groups are reconciled later.
-        let fallback = if incident.group_id.is_some() { AlertDeliveryStatus::Pending } else { AlertDeliveryStatus::Failed };
+        let fallback = if incident.group_id.is_some() {
+            AlertDeliveryStatus::Pending
+        } else {
+            AlertDeliveryStatus::Failed
+        };
         (incident.id, best.copied().unwrap_or(fallback))
     };
     Ok(outages.iter().map(best_state).collect())
@@ -123,12 +152,14 @@ async fn load_open_groups(
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
 ) -> Result<BTreeMap<GroupId, (StoredGroup, u32)>, StoreError> {
-    let group_ids: BTreeSet<GroupId> = incidents.values().filter_map(|incident| incident.group_id).collect();
+    let group_ids: BTreeSet<GroupId> =
+        incidents.values().filter_map(|incident| incident.group_id).collect();
     let limit = limits::MAX_CORRELATED_GROUPS;
     let mut loaded = groups::list_open(tx, organisation_id, limit).await?;
     loaded.extend(groups::list_ready_to_close(tx, organisation_id, limit).await?);
     if !group_ids.is_empty() {
-        let referenced = groups::get_many(tx, organisation_id, group_ids.into_iter().collect()).await?;
+        let referenced =
+            groups::get_many(tx, organisation_id, group_ids.into_iter().collect()).await?;
         loaded.extend(referenced.into_iter().filter(|group| group.resolved_at.is_none()));
     }
 
@@ -156,12 +187,15 @@ pub(super) async fn load_monitors(
     (pending_monitors, nothing_pending): (&[MonitorId], bool),
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
-    let mut facts_by_id = load_monitor_facts(tx, organisation_id, incidents, pending_monitors, now).await?;
+    let mut facts_by_id =
+        load_monitor_facts(tx, organisation_id, incidents, pending_monitors, now).await?;
     if !nothing_pending {
         let ids = facts_by_id.keys().copied().collect();
         let since_us = (now - MAX_RESULT_AGE).to_micros();
-        let mut addresses = target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
-        let mut certificates = load_cert_fingerprints(tx, organisation_id, incidents, since_us).await?;
+        let mut addresses =
+            target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
+        let mut certificates =
+            load_cert_fingerprints(tx, organisation_id, incidents, since_us).await?;
         for (id, facts) in &mut facts_by_id {
             facts.addresses = addresses.remove(id).unwrap_or_default();
             facts.certificate = certificates.remove(id);
@@ -207,8 +241,10 @@ async fn load_parents(
     let states = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
     let confirmations = confirmations::load_latest(tx, organisation_id, ids.clone(), now).await?;
     let parent_monitors = states::load_monitors(tx, organisation_id, &ids).await?;
-    let last_healthy: BTreeMap<MonitorId, Option<Timestamp>> =
-        parent_monitors.iter().map(|monitor| (monitor.monitor_id, monitor.last_healthy_at(now))).collect();
+    let last_healthy: BTreeMap<MonitorId, Option<Timestamp>> = parent_monitors
+        .iter()
+        .map(|monitor| (monitor.monitor_id, monitor.last_healthy_at(now)))
+        .collect();
     let outages = incidents::load_last_outages(tx, organisation_id, ids).await?;
 
     let facts = by_name.into_iter().filter_map(|(name, id)| {

@@ -28,7 +28,9 @@ pub(super) async fn lock_monitors(
     snapshot: &PagingSnapshot,
     is_included: impl Fn(&IncidentId) -> bool,
 ) -> Result<ChangedIncidents, StoreError> {
-    let snapshot_intents = group_by_incident(snapshot.intents.iter().filter(|intent| is_included(&intent.incident_id)));
+    let snapshot_intents = group_by_incident(
+        snapshot.intents.iter().filter(|intent| is_included(&intent.incident_id)),
+    );
     let pending = snapshot_intents.keys().filter_map(|id| snapshot.incidents.get(id));
     let groups = pending.clone().filter_map(|incident| snapshot.groups.get(&incident.group_id?));
     let leads = groups.filter_map(|(group, _)| snapshot.incidents.get(&group.lead_incident_id));
@@ -47,10 +49,12 @@ pub(super) async fn lock_monitors(
     let current_intents = group_by_incident(intents.iter());
 
     let has_changed = |incident: &&Incident| {
-        versions.get(&incident.id) != Some(&(incident.last_event, incident.started_at, incident.recovered_at))
+        versions.get(&incident.id)
+            != Some(&(incident.last_event, incident.started_at, incident.recovered_at))
             || current_intents.get(&incident.id) != snapshot_intents.get(&incident.id)
     };
-    let incidents: BTreeSet<IncidentId> = pending.filter(has_changed).map(|incident| incident.id).collect();
+    let incidents: BTreeSet<IncidentId> =
+        pending.filter(has_changed).map(|incident| incident.id).collect();
     intents.retain(|intent| incidents.contains(&intent.incident_id));
     Ok(ChangedIncidents { incidents, intents })
 }
@@ -69,10 +73,15 @@ pub(super) async fn refresh_snapshot(
     snapshot.fully_suppressed.retain(|id| !ids.contains(id));
 
     let reloaded = incidents::get_many(tx, organisation_id, ids.into_iter().collect()).await?;
-    snapshot.fully_suppressed.extend(find_fully_suppressed(tx, organisation_id, &Vec::from_iter(&reloaded)).await?);
-    let pending_monitors: Vec<MonitorId> = reloaded.iter().filter_map(Incident::monitor_id).collect();
+    snapshot
+        .fully_suppressed
+        .extend(find_fully_suppressed(tx, organisation_id, &Vec::from_iter(&reloaded)).await?);
+    let pending_monitors: Vec<MonitorId> =
+        reloaded.iter().filter_map(Incident::monitor_id).collect();
     let reloaded = reloaded.into_iter().map(|incident| (incident.id, incident)).collect();
-    snapshot.monitors.extend(load_monitors(tx, organisation_id, &reloaded, (&pending_monitors, false), now).await?);
+    snapshot.monitors.extend(
+        load_monitors(tx, organisation_id, &reloaded, (&pending_monitors, false), now).await?,
+    );
     snapshot.incidents.extend(reloaded);
     Ok(())
 }

@@ -35,20 +35,20 @@ mod trust;
 
 use crate::limits;
 use crate::table::CORRELATOR;
-use crate::task::{TaskResult, TaskContext, Worker};
+use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use fleet::LazyFleet;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, ProcessId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::vantage::{TrustChanges, MIN_UNRELATED_TARGETS};
+use hyperverge_control_core::vantage::{MIN_UNRELATED_TARGETS, TrustChanges};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::metrics::labels::RetrySource;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::intents::{self, PendingIntentRow};
 use hyperverge_control_store::leases::Lease;
-use hyperverge_control_store::{StoreError, Tx, groups, incidents, target_observations, states};
+use hyperverge_control_store::{StoreError, Tx, groups, incidents, states, target_observations};
 use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -57,7 +57,8 @@ use std::time::Duration;
 ///
 /// The interval grows as long as the checks find nothing. Suspicious agents are always checked
 /// before a notification is sent.
-const TRUST_CHECK_BACKOFF_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
+const TRUST_CHECK_BACKOFF_MS: (TimeDelta, TimeDelta) =
+    (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
 
 /// Maximum interval between trust checks in a large organisation, where each check samples a
 /// thousand monitors.
@@ -104,7 +105,8 @@ pub async fn run_once(shared: &Shared, correlator: &mut Correlator) -> Result<()
     let now = tx.now().await?;
     let min_failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
     let limit = limits::MAX_CORRELATED_ORGANISATIONS;
-    let organisation_ids = intents::organisations_with_work(&mut tx, now, min_failing, limit).await?;
+    let organisation_ids =
+        intents::organisations_with_work(&mut tx, now, min_failing, limit).await?;
     drop(tx);
 
     let mut result = Ok(());
@@ -158,7 +160,13 @@ async fn check_for_work(
 ) -> Result<Option<bool>, StoreError> {
     let mut tx = shared.store.read().await?;
     let min_failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
-    let has_suspects = target_observations::needs_trust_evaluation(&mut tx, organisation_id, DISTRUSTED, min_failing).await?;
+    let has_suspects = target_observations::needs_trust_evaluation(
+        &mut tx,
+        organisation_id,
+        DISTRUSTED,
+        min_failing,
+    )
+    .await?;
     if intents::any_due(&mut tx, organisation_id, now).await?
         || !groups::list_ready_to_close(&mut tx, organisation_id, 1).await?.is_empty()
     {
@@ -173,10 +181,15 @@ async fn check_for_work(
     let Some(interval) = next_check_interval(last_check, now) else { return Ok(None) };
 
     let mut lazy_fleet = LazyFleet::default();
-    let has_changes = !trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now).await?.plan.is_empty();
+    let has_changes = !trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now)
+        .await?
+        .plan
+        .is_empty();
     let interval = match has_changes {
         true => TRUST_CHECK_BACKOFF_MS.0,
-        false if lazy_fleet.is_sample() && interval == TRUST_CHECK_BACKOFF_MS.1 => SAMPLED_TRUST_CHECK_INTERVAL,
+        false if lazy_fleet.is_sample() && interval == TRUST_CHECK_BACKOFF_MS.1 => {
+            SAMPLED_TRUST_CHECK_INTERVAL
+        }
         false => interval,
     };
     correlator.last_trust_checks.insert(organisation_id, (now, interval));
@@ -188,7 +201,10 @@ async fn check_for_work(
 ///
 /// The interval doubles each time, because an agent may fail a few targets for days. The last check
 /// is invalidated if the clock has gone backwards.
-fn next_check_interval(last_check: Option<(Timestamp, TimeDelta)>, now: Timestamp) -> Option<TimeDelta> {
+fn next_check_interval(
+    last_check: Option<(Timestamp, TimeDelta)>,
+    now: Timestamp,
+) -> Option<TimeDelta> {
     let (min_interval, max_interval) = TRUST_CHECK_BACKOFF_MS;
     let Some((checked_at, interval)) = last_check else { return Some(min_interval) };
     (!(checked_at..checked_at + interval).contains(&now)).then(|| (2 * interval).min(max_interval))
@@ -207,25 +223,28 @@ pub async fn correlate_organisation(
     let organisation_id = lease.organisation_id;
     let group_wait_ms = shared.settings().correlator.group_wait();
     let precheck = if check_trust {
-trust::precheck_trust(&shared.store, organisation_id).await?
-} else {
-None
-};
+        trust::precheck_trust(&shared.store, organisation_id).await?
+    } else {
+        None
+    };
 
     let mut tx = shared.store.begin().await?;
-    let Some(current_lease) = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, lease.holder).await? else {
+    let Some(current_lease) =
+        CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, lease.holder).await?
+    else {
         return Ok(Duration::ZERO);
     };
     let now = tx.now().await?;
 
-    let precheck = precheck.filter(|(checked_at, _)| (*checked_at..*checked_at + TRUST_PRECHECK_TTL).contains(&now));
+    let precheck = precheck
+        .filter(|(checked_at, _)| (*checked_at..*checked_at + TRUST_PRECHECK_TTL).contains(&now));
     let needs_trust_check = check_trust && precheck.is_none();
     let mut lazy_fleet = precheck.map(|(_, lazy_fleet)| lazy_fleet).unwrap_or_default();
     let trust_changes = if needs_trust_check {
-trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now).await?
-} else {
-TrustChanges::default()
-};
+        trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now).await?
+    } else {
+        TrustChanges::default()
+    };
     trust::update_agents(&mut tx, organisation_id, &trust_changes, now).await?;
 
     let mut locked = Vec::new();
@@ -239,12 +258,18 @@ TrustChanges::default()
     }
 
     trust::reset_states(&mut tx, organisation_id, &trust_changes).await?;
-    let mut summary = trust::write_incidents(&mut tx, organisation_id, &trust_changes, group_wait_ms, now).await?;
+    let mut summary =
+        trust::write_incidents(&mut tx, organisation_id, &trust_changes, group_wait_ms, now)
+            .await?;
     locked.retain(|state| trust_changes.affected_monitors.contains(&state.monitor_id));
-    summary.merge(evaluation::evaluate_locked(&mut tx, organisation_id, locked, group_wait_ms, now).await?);
+    summary.merge(
+        evaluation::evaluate_locked(&mut tx, organisation_id, locked, group_wait_ms, now).await?,
+    );
 
     let url = &shared.settings().server.public_url;
-    let mut round = announce::AnnounceRound::prepare(&mut tx, organisation_id, &mut lazy_fleet, url, now).await?;
+    let mut round =
+        announce::AnnounceRound::prepare(&mut tx, organisation_id, &mut lazy_fleet, url, now)
+            .await?;
     let outcome = round.write_first_part(&mut tx).await?;
     let mut pause = pause::reserve_pause(&mut tx, &current_lease, started.elapsed()).await?;
     tx.commit().await?;
@@ -254,7 +279,9 @@ TrustChanges::default()
     for part in &round.deferred.batches {
         let mut tx = shared.store.begin().await?;
         // Stop if another replica has run a round in the meantime, because the plan is then stale.
-        let renewed = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, current_lease.holder).await?;
+        let renewed = CORRELATOR
+            .acquire_organisation_lease(&mut tx, organisation_id, current_lease.holder)
+            .await?;
         if renewed.is_none_or(|new_lease| new_lease.fencing_token != current_lease.fencing_token) {
             break;
         }
@@ -282,7 +309,11 @@ async fn monitors_to_lock(
 }
 
 /// Records metrics and logs newly distrusted agents and regions. Call this after the commit.
-fn report_trust_changes(shared: &Shared, trust_changes: &TrustChanges, summary: &EvaluationSummary) {
+fn report_trust_changes(
+    shared: &Shared,
+    trust_changes: &TrustChanges,
+    summary: &EvaluationSummary,
+) {
     let metrics = &shared.metrics;
     summary.record_metrics(metrics);
     for fault in &trust_changes.plan.incidents_to_open {

@@ -27,14 +27,19 @@ pub(super) async fn count_monitors_by_cause(
 
     let SampledFleet { sample, fleet } = lazy_fleet.get_or_load(tx, organisation_id, now).await?;
     let all_healthy = fleet.last_healthy_by_monitor(now);
-    let last_healthy_at = sample.ids.iter().filter_map(|id| Some((*id, *all_healthy.get(id)?))).collect();
-    let mut neighbours =
-        MonitorPopulation { last_healthy_at, sample_weight: Some(sample.weight), ..MonitorPopulation::default() };
+    let last_healthy_at =
+        sample.ids.iter().filter_map(|id| Some((*id, *all_healthy.get(id)?))).collect();
+    let mut neighbours = MonitorPopulation {
+        last_healthy_at,
+        sample_weight: Some(sample.weight),
+        ..MonitorPopulation::default()
+    };
 
     if causes.keys().any(|cause| cause.kind != CauseKind::Region) {
         let since_us = (now - MAX_RESULT_AGE).to_micros();
         let ids = neighbours.last_healthy_at.keys().copied().collect();
-        neighbours.addresses = target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
+        neighbours.addresses =
+            target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
     }
     if causes.keys().any(|cause| cause.kind == CauseKind::Region) {
         neighbours.regions = fleet.regions_by_monitor();

@@ -20,7 +20,8 @@ pub(super) async fn last_success_by_region(
     lazy_fleet: &mut LazyFleet,
     now: Timestamp,
 ) -> Result<BTreeMap<String, Timestamp>, StoreError> {
-    let is_single_region_outage = |incident: &&Incident| incident.verdict == Verdict::Down && incident.regions.len() == 1;
+    let is_single_region_outage =
+        |incident: &&Incident| incident.verdict == Verdict::Down && incident.regions.len() == 1;
     if !pending.iter().any(is_single_region_outage) {
         return Ok(BTreeMap::new());
     }
@@ -35,14 +36,17 @@ pub(super) async fn load_offline_regions(
     organisation_id: OrganisationId,
     pending: &[&Incident],
 ) -> Result<BTreeSet<String>, StoreError> {
-    let has_no_data = |incident: &&Incident| Finding::from_stored(incident.verdict, incident.scope) == Finding::NoData;
+    let has_no_data = |incident: &&Incident| {
+        Finding::from_stored(incident.verdict, incident.scope) == Finding::NoData
+    };
     if !pending.iter().any(|incident| incident.monitor_id().is_some() && has_no_data(incident)) {
         return Ok(BTreeSet::new());
     }
 
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
     let offline = open.into_iter().filter(|incident| {
-        incident.subject_kind == SubjectKind::Region && incident.cause.as_deref() == Some(AGENT_OFFLINE)
+        incident.subject_kind == SubjectKind::Region
+            && incident.cause.as_deref() == Some(AGENT_OFFLINE)
     });
     Ok(offline.map(|incident| incident.subject_name).collect())
 }

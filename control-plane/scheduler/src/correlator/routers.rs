@@ -23,8 +23,11 @@ impl IncidentTraces {
         let has_connect_failure = |message: &&AlertMessage| {
             message.notice.regions.iter().any(|region| is_connect_failure(region.reason.as_deref()))
         };
-        let ids: Vec<IncidentId> =
-            messages.iter().filter(has_connect_failure).map(|message| message.notice.incident_id).collect();
+        let ids: Vec<IncidentId> = messages
+            .iter()
+            .filter(has_connect_failure)
+            .map(|message| message.notice.incident_id)
+            .collect();
         if ids.is_empty() {
             return Ok(Self::default());
         }

@@ -7,10 +7,12 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::paging::network_prefix;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::vantage::{FleetSnapshot, TrustPlan, TrustChanges, evaluate_trust};
+use hyperverge_control_core::vantage::{FleetSnapshot, TrustChanges, TrustPlan, evaluate_trust};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, Subject};
-use hyperverge_control_store::{Store, StoreError, Tx, agents, samples, target_observations, states};
+use hyperverge_control_store::{
+    Store, StoreError, Tx, agents, samples, states, target_observations,
+};
 use serde_json::{Value, json};
 
 /// Maximum age of a result whose IP address is used to identify a target's network.
@@ -66,16 +68,19 @@ async fn evaluate_snapshot(
     now: Timestamp,
 ) -> Result<TrustChanges, StoreError> {
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
-    fleet.incidents =
-        open.into_iter().map(|incident| (incident.subject_kind, incident.subject_id, incident.cause)).collect();
+    fleet.incidents = open
+        .into_iter()
+        .map(|incident| (incident.subject_kind, incident.subject_id, incident.cause))
+        .collect();
     fleet.agents = agents::list_trust_states(tx, organisation_id).await?;
 
     let failing = fleet.failing_monitors().into_iter().collect();
     let since_us = (now - MAX_ADDRESS_AGE).to_micros();
-    let addresses = target_observations::latest_addresses(tx, organisation_id, failing, since_us).await?;
-    let networks = addresses
-        .into_iter()
-        .filter_map(|(monitor_id, addresses)| Some((monitor_id, network_prefix(addresses.first()?)?)));
+    let addresses =
+        target_observations::latest_addresses(tx, organisation_id, failing, since_us).await?;
+    let networks = addresses.into_iter().filter_map(|(monitor_id, addresses)| {
+        Some((monitor_id, network_prefix(addresses.first()?)?))
+    });
     fleet.networks = networks.collect();
     Ok(evaluate_trust(fleet, now))
 }
@@ -108,7 +113,9 @@ pub(super) async fn reset_states(
     if monitors.is_empty() {
         return Ok(());
     }
-    for (monitor_id, region_id, row) in states::load_region_states(tx, organisation_id, monitors).await? {
+    for (monitor_id, region_id, row) in
+        states::load_region_states(tx, organisation_id, monitors).await?
+    {
         if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row) {
             states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
@@ -132,7 +139,8 @@ pub(super) async fn write_incidents(
         let condition = |_: Option<&_>| changes.opening_condition(fault, group_wait, now);
         let evidence = build_evidence(changes, (kind, &fault.id), "lost", &json!(fault));
         let (change, _) =
-            incidents::apply_condition(tx, organisation_id, &subject, condition, evidence, now).await?;
+            incidents::apply_condition(tx, organisation_id, &subject, condition, evidence, now)
+                .await?;
         change.inspect(|change| summary.record_change(&subject.name, change));
     }
 
@@ -141,11 +149,13 @@ pub(super) async fn write_incidents(
         let Some((incident, open)) = existing else { continue };
         // Use the name stored in the incident, because the agent may have been deleted.
         let subject = Subject { kind: *kind, id: id.clone(), name: incident.subject_name };
-        let condition = |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open, now);
+        let condition =
+            |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open, now);
         let evidence =
             build_evidence(changes, (*kind, id), "regained", &json!({ "subject": kind, "id": id }));
         let (change, _) =
-            incidents::apply_condition(tx, organisation_id, &subject, condition, evidence, now).await?;
+            incidents::apply_condition(tx, organisation_id, &subject, condition, evidence, now)
+                .await?;
         change.inspect(|change| summary.record_change(&subject.name, change));
     }
     Ok(summary)

@@ -35,9 +35,12 @@ async fn update_organisation(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let routes = routes::list_all(&mut tx, organisation_id).await?.into_iter().map(|route| route.matcher);
-    let selectors: BTreeSet<_> =
-        routes.filter(|matcher| matcher.subject.contains(&KIND)).map(|matcher| matcher.labels).collect();
+    let routes =
+        routes::list_all(&mut tx, organisation_id).await?.into_iter().map(|route| route.matcher);
+    let selectors: BTreeSet<_> = routes
+        .filter(|matcher| matcher.subject.contains(&KIND))
+        .map(|matcher| matcher.labels)
+        .collect();
 
     let mut open = Vec::new();
     for incident in incidents::open_platform_incidents(&mut tx, organisation_id).await? {
@@ -52,10 +55,12 @@ async fn update_organisation(
         return Ok(());
     }
 
-    let slow_monitors = slowdowns::slow_monitors(&mut tx, organisation_id, MAX_DIFFERING_MONITORS).await?;
+    let slow_monitors =
+        slowdowns::slow_monitors(&mut tx, organisation_id, MAX_DIFFERING_MONITORS).await?;
     let input = Input {
         selectors: &selectors,
-        monitors: &region_comparison::load_monitors(&mut tx, organisation_id, &slow_monitors, now).await?,
+        monitors: &region_comparison::load_monitors(&mut tx, organisation_id, &slow_monitors, now)
+            .await?,
         suppressions: &suppressions::list_active(&mut tx, organisation_id, now).await?,
         open_incidents: &open,
         group_wait: shared.settings().correlator.group_wait(),
@@ -73,7 +78,8 @@ async fn update_organisation(
     }
     for SubjectChange { id, name, change, recovered_at } in changes {
         // Reload the incident, because an event may have been added since it was read.
-        let (incident, _) = incidents::lock_open(&mut tx, organisation_id, KIND, &id).await?.unzip();
+        let (incident, _) =
+            incidents::lock_open(&mut tx, organisation_id, KIND, &id).await?.unzip();
         let subject = Subject { kind: KIND, id, name: name.to_owned() };
         let evidence = json!({});
         let change =

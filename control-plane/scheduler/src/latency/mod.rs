@@ -3,7 +3,9 @@
 
 mod incidents;
 
-use crate::limits::{MIN_COMPACTION_AGE, INITIAL_BASELINE_CHECKS, MAX_BASELINE_CHECKS, BASELINE_BATCH_SIZE};
+use crate::limits::{
+    BASELINE_BATCH_SIZE, INITIAL_BASELINE_CHECKS, MAX_BASELINE_CHECKS, MIN_COMPACTION_AGE,
+};
 use crate::table::LATENCY;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::latency::{Detector, Slowdown};
@@ -59,29 +61,46 @@ async fn update_baselines(
     let due = baselines::load(&mut tx, due).await?;
 
     let new_series = due.iter().filter(|entry| entry.baseline.read_until_us.is_none());
-    let new_series: Vec<_> = new_series.map(|entry| (&entry.series, MIN_UNIX_TIME..=TimestampMicros::MAX)).collect();
-    let initial_checks = results::load_ranges(&mut tx, &new_series, Direction::NewestFirst, INITIAL_BASELINE_CHECKS).await?;
+    let new_series: Vec<_> =
+        new_series.map(|entry| (&entry.series, MIN_UNIX_TIME..=TimestampMicros::MAX)).collect();
+    let initial_checks =
+        results::load_ranges(&mut tx, &new_series, Direction::NewestFirst, INITIAL_BASELINE_CHECKS)
+            .await?;
     let mut initial_checks = initial_checks.into_iter();
 
-    let compacted_until_us = ( now - TimeDelta::from_std( MIN_COMPACTION_AGE)).to_micros();
-    let resume_point = |entry: &DueSeries| Some((entry.series.id, entry.baseline.read_until_us? + Micros::MICROSECOND));
-    let uncompacted = due.iter().filter_map(resume_point).filter(|(_, from_us)| *from_us > compacted_until_us);
+    let compacted_until_us = (now - TimeDelta::from_std(MIN_COMPACTION_AGE)).to_micros();
+    let resume_point = |entry: &DueSeries| {
+        Some((entry.series.id, entry.baseline.read_until_us? + Micros::MICROSECOND))
+    };
+    let uncompacted =
+        due.iter().filter_map(resume_point).filter(|(_, from_us)| *from_us > compacted_until_us);
     let mut recent_checks = results::load_timings_since(&mut tx, uncompacted.collect()).await?;
 
     for mut series in due {
-        let checks: Vec<NewResult> = match (recent_checks.remove(&series.series.id), resume_point(&series)) {
-            (Some(checks), _) => checks,
-            (None, Some((_, from_us))) => {
-                let range = from_us..=TimestampMicros::MAX;
-                let direction = Direction::OldestFirst;
-                let checks =
-                    results::load_range(&mut tx, &series.series, range, direction, MAX_BASELINE_CHECKS).await?;
-                checks.into_iter().map(|check| check.row).collect()
-            }
-            (None, None) => {
-                initial_checks.next().into_iter().flatten().rev().map(|check| check.row).collect()
-            }
-        };
+        let checks: Vec<NewResult> =
+            match (recent_checks.remove(&series.series.id), resume_point(&series)) {
+                (Some(checks), _) => checks,
+                (None, Some((_, from_us))) => {
+                    let range = from_us..=TimestampMicros::MAX;
+                    let direction = Direction::OldestFirst;
+                    let checks = results::load_range(
+                        &mut tx,
+                        &series.series,
+                        range,
+                        direction,
+                        MAX_BASELINE_CHECKS,
+                    )
+                    .await?;
+                    checks.into_iter().map(|check| check.row).collect()
+                }
+                (None, None) => initial_checks
+                    .next()
+                    .into_iter()
+                    .flatten()
+                    .rev()
+                    .map(|check| check.row)
+                    .collect(),
+            };
         updates.push((update_series(&mut series, &checks, is_learning, now), series));
     }
     drop(tx);
@@ -90,8 +109,10 @@ async fn update_baselines(
     if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(());
     }
-    let baselines: Vec<_> =
-        updates.iter().map(|((_, next_due_at), due)| (due.series.id, &due.baseline, *next_due_at)).collect();
+    let baselines: Vec<_> = updates
+        .iter()
+        .map(|((_, next_due_at), due)| (due.series.id, &due.baseline, *next_due_at))
+        .collect();
     baselines::save(&mut tx, &baselines).await?;
     for ((changed, _), DueSeries { series, .. }) in updates {
         for slowdown in &changed {
@@ -111,10 +132,12 @@ fn update_series(
 ) -> (Vec<Slowdown>, Timestamp) {
     let baseline = &mut due.baseline;
     let rule = &due.rule;
-    let ended_by_retarget = due.target_revision.and_then(|revision| baseline.retarget(revision, rule));
+    let ended_by_retarget =
+        due.target_revision.and_then(|revision| baseline.retarget(revision, rule));
     let mut changed_slowdowns = Vec::from_iter(ended_by_retarget);
     let active_rule = (is_learning && due.target_revision.is_some()).then_some(rule);
-    changed_slowdowns.extend(checks.iter().filter_map(|check| baseline.observe(check, active_rule)));
+    changed_slowdowns
+        .extend(checks.iter().filter_map(|check| baseline.observe(check, active_rule)));
 
     let has_more = checks.len() >= MAX_BASELINE_CHECKS;
     changed_slowdowns.extend(match active_rule {
@@ -125,8 +148,12 @@ fn update_series(
     changed_slowdowns.extend(baseline.detector.slowdown(rule));
 
     if !is_learning {
-        baseline.detector = Detector::default(); baseline.read_until_us = None;
+        baseline.detector = Detector::default();
+        baseline.read_until_us = None;
         return (changed_slowdowns, baselines::DUE_WHEN_LEARNING_ENABLED);
     }
-    (changed_slowdowns, if has_more { now } else { baseline.next_update_at(due.series.id, rule, now) })
+    (
+        changed_slowdowns,
+        if has_more { now } else { baseline.next_update_at(due.series.id, rule, now) },
+    )
 }

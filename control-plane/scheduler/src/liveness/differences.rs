@@ -3,7 +3,9 @@
 use super::begin_with_lease;
 use crate::limits::COMPARISON_BATCH_SIZE;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::agreement::{CHECKS_PER_REGION, Difference, RegionReadings, compare, sampling_step};
+use hyperverge_control_core::agreement::{
+    CHECKS_PER_REGION, Difference, RegionReadings, compare, sampling_step,
+};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation;
@@ -67,7 +69,8 @@ pub(super) async fn run_once(
 
     let now = tx.now().await?;
     let group_wait_ms = shared.settings().correlator.group_wait();
-    let summary = evaluation::evaluate_locked(&mut tx, organisation_id, locked, group_wait_ms, now).await?;
+    let summary =
+        evaluation::evaluate_locked(&mut tx, organisation_id, locked, group_wait_ms, now).await?;
     tx.commit().await?;
 
     summary.record_metrics(&shared.metrics);
@@ -102,7 +105,9 @@ impl RegionComparison<'_> {
                 revision: self.revision,
                 aspect,
                 step,
-                since: self.now - MAX_REGION_LAG - interval.saturating_mul(step * (CHECKS_PER_REGION as i64 + 2)),
+                since: self.now
+                    - MAX_REGION_LAG
+                    - interval.saturating_mul(step * (CHECKS_PER_REGION as i64 + 2)),
             };
             let mut readings = self.load_readings(tx, &series, query_for_step(1)).await?;
             let all_readings = readings.iter().flat_map(|region| &region.readings);

@@ -6,7 +6,7 @@ use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::{OrganisationId, RegionId};
 use hyperverge_control_core::incident::fleet::{self, is_offline_cause};
 use hyperverge_control_core::incident::{Condition, OpenIncident};
-use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, OfflineRegion, plan};
+use hyperverge_control_core::liveness::{Agent, Input, OfflineRegion, Plan, Settings, plan};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
@@ -75,7 +75,9 @@ impl FleetState {
         listening_since: Timestamp,
     ) -> Result<Self, StoreError> {
         let mut agents = Vec::new();
-        for (state, is_quarantined) in [(AgentState::Enrolled, false), (AgentState::Quarantined, true)] {
+        for (state, is_quarantined) in
+            [(AgentState::Enrolled, false), (AgentState::Quarantined, true)]
+        {
             let heartbeats = agents::list_heartbeats(tx, organisation_id, state).await?;
             agents.extend(heartbeats.into_iter().map(|agent| Agent {
                 id: agent.id,
@@ -107,7 +109,8 @@ impl FleetState {
 
     fn plan(&self, settings: Settings, now: Timestamp) -> Plan {
         let mut plan = plan(&self.input, settings, now);
-        plan.offline_regions.retain(|region| !self.with_other_incident.contains(&region.region_id.to_string()));
+        plan.offline_regions
+            .retain(|region| !self.with_other_incident.contains(&region.region_id.to_string()));
         plan.offline_agents.retain(|(agent, _)| !self.with_other_incident.contains(agent));
         plan.quarantined.retain(|agent| !self.with_other_incident.contains(agent));
         plan
@@ -190,10 +193,17 @@ impl PlanContext {
         condition: impl FnOnce(Option<&OpenIncident>) -> Option<Condition>,
         evidence: Value,
     ) -> Result<bool, StoreError> {
-        let condition = |open: Option<&OpenIncident>| condition(open).unwrap_or(Condition::Unchanged);
-        let (change, _) =
-            incidents::apply_condition(tx, self.organisation_id, subject, condition, evidence, self.now)
-                .await?;
+        let condition =
+            |open: Option<&OpenIncident>| condition(open).unwrap_or(Condition::Unchanged);
+        let (change, _) = incidents::apply_condition(
+            tx,
+            self.organisation_id,
+            subject,
+            condition,
+            evidence,
+            self.now,
+        )
+        .await?;
         Ok(change.is_some())
     }
 
@@ -211,10 +221,15 @@ impl PlanContext {
         self.update_incident(tx, &subject, |open| open.is_none().then_some(offline), evidence).await
     }
 
-    async fn escalate_region_incident(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
+    async fn escalate_region_incident(
+        &self,
+        tx: &mut Tx,
+        region_id: RegionId,
+    ) -> Result<bool, StoreError> {
         let subject = self.region_subject(region_id);
-        let offline =
-            |open: Option<&OpenIncident>| Some(fleet::region_still_offline(&subject.name, open?, self.now));
+        let offline = |open: Option<&OpenIncident>| {
+            Some(fleet::region_still_offline(&subject.name, open?, self.now))
+        };
         self.update_incident(
             tx,
             &subject,
@@ -241,7 +256,8 @@ impl PlanContext {
         };
         let subject = Subject { kind: SubjectKind::Agent, id: agent.to_owned(), name };
         let evidence = self.evidence(stored.region_id, "offline", &json!(agent));
-        self.update_incident(tx, &subject, |open| open.is_none().then_some(condition), evidence).await
+        self.update_incident(tx, &subject, |open| open.is_none().then_some(condition), evidence)
+            .await
     }
 
     async fn resolve_agent_incident(&self, tx: &mut Tx, agent: &str) -> Result<bool, StoreError> {
@@ -250,15 +266,27 @@ impl PlanContext {
         let existing = incidents::lock_open(tx, self.organisation_id, kind, agent).await?;
         let Some((incident, open)) = existing else { return Ok(false) };
         let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };
-        let condition = fleet::resolve_offline_agent(&self.input, (agent, &subject.name), &open, self.now);
+        let condition =
+            fleet::resolve_offline_agent(&self.input, (agent, &subject.name), &open, self.now);
         self.update_incident(tx, &subject, |_| Some(condition), json!({ "online": agent })).await
     }
 
-    async fn resolve_region_incident(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
+    async fn resolve_region_incident(
+        &self,
+        tx: &mut Tx,
+        region_id: RegionId,
+    ) -> Result<bool, StoreError> {
         let subject = self.region_subject(region_id);
         let region = (region_id, subject.name.as_str());
-        let condition =
-            |open: Option<&OpenIncident>| Some(fleet::resolve_offline_region(&self.input, region, open?, self.now));
-        self.update_incident(tx, &subject, condition, self.evidence(region_id, "heard", &json!(region_id))).await
+        let condition = |open: Option<&OpenIncident>| {
+            Some(fleet::resolve_offline_region(&self.input, region, open?, self.now))
+        };
+        self.update_incident(
+            tx,
+            &subject,
+            condition,
+            self.evidence(region_id, "heard", &json!(region_id)),
+        )
+        .await
     }
 }

@@ -22,7 +22,7 @@ mod jobs;
 mod stale;
 
 use crate::table::LIVENESS;
-use crate::task::{TaskResult, TaskContext, Worker};
+use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::ids::{OrganisationId, ProcessId};
 use hyperverge_control_core::liveness::{Settings, listening_since};
@@ -41,7 +41,11 @@ impl Worker for Cursor {
 }
 
 /// Runs the liveness checks for every organisation, if this process holds the lease.
-pub async fn run_once(shared: &Shared, holder: ProcessId, cursor: &mut Cursor) -> Result<(), StoreError> {
+pub async fn run_once(
+    shared: &Shared,
+    holder: ProcessId,
+    cursor: &mut Cursor,
+) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let lease = LIVENESS.acquire_lease(&mut tx, holder).await?;
     let organisation_ids = organisations::list_ids(&mut tx).await?;
@@ -66,8 +70,10 @@ pub async fn check_organisations(
     for organisation_id in organisation_ids {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let gateway_up_since = listening_since(&presence::recent_gateway_periods(&mut tx, now).await?, now);
-        let undelayed_since = presence::heartbeats_reliable_since(&mut tx, gateway_up_since, now).await?;
+        let gateway_up_since =
+            listening_since(&presence::recent_gateway_periods(&mut tx, now).await?, now);
+        let undelayed_since =
+            presence::heartbeats_reliable_since(&mut tx, gateway_up_since, now).await?;
         drop(tx);
 
         if lease.held_until - now < LIVENESS.lease / 2 {
@@ -77,8 +83,8 @@ pub async fn check_organisations(
             }
         }
 
-        result =
-            result.and(fleet::run_once(shared, &lease, organisation_id, settings, undelayed_since).await);
+        result = result
+            .and(fleet::run_once(shared, &lease, organisation_id, settings, undelayed_since).await);
         result = result.and(jobs::run_once(shared, &lease, organisation_id).await);
         if settings.grace_period_elapsed(gateway_up_since, now) {
             result = result.and(stale::run_once(shared, &lease, organisation_id, cursor).await);

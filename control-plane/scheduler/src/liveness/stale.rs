@@ -41,9 +41,17 @@ pub(super) async fn run_once(
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let fresh_range = now - LAG_THRESHOLD..=now + LAG_THRESHOLD;
-    let scan_end = states::nth_id_after(&mut tx, organisation_id, after, MAX_SCANNED_PER_RUN).await?;
+    let scan_end =
+        states::nth_id_after(&mut tx, organisation_id, after, MAX_SCANNED_PER_RUN).await?;
     let id_range = (after, scan_end.unwrap_or(MonitorId::max()));
-    let due = states::due_for_evaluation(&mut tx, organisation_id, fresh_range, id_range, MAX_EVALUATED_PER_RUN).await?;
+    let due = states::due_for_evaluation(
+        &mut tx,
+        organisation_id,
+        fresh_range,
+        id_range,
+        MAX_EVALUATED_PER_RUN,
+    )
+    .await?;
     drop(tx);
 
     match due.last().filter(|_| due.len() as i64 == MAX_EVALUATED_PER_RUN).copied().or(scan_end) {

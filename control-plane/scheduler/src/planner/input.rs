@@ -2,7 +2,9 @@
 
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::telemetry;
-use hyperverge_control_core::assignment::{Agent, CurrentAssignment, EndedAssignment, PlannerInput, Monitor};
+use hyperverge_control_core::assignment::{
+    Agent, CurrentAssignment, EndedAssignment, Monitor, PlannerInput,
+};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, Assignment, Fleet, PlannedMonitor};
@@ -43,7 +45,11 @@ pub(super) fn agents_at(fleet: &Fleet, now: Timestamp) -> Vec<Agent> {
 ///
 /// Returns `None` if its secrets are encrypted with another key or a newer version wrote it. Such a
 /// monitor is left unassigned, without affecting the others.
-fn decode_monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -> Option<Monitor> {
+fn decode_monitor(
+    keys: &Keys,
+    organisation_id: OrganisationId,
+    row: &PlannedMonitor,
+) -> Option<Monitor> {
     let spec = row.decrypt_spec(keys, organisation_id).inspect_err(|error| {
         let error = telemetry::error_chain(error);
         error!(monitor = %row.id, error, "the stored secrets cannot be read");

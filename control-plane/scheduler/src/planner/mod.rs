@@ -17,7 +17,7 @@ mod step;
 
 use crate::limits::{MAX_CHANGES_PER_PLAN, PLANNER_BATCH_SIZE};
 use crate::table::PLANNER;
-use crate::task::{Backlog, TaskResult, TaskContext, Worker};
+use crate::task::{Backlog, TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
@@ -37,7 +37,7 @@ use step::OrganisationPlanner;
 const FULL_PLAN_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 /// Scales the interval between full replans with the number of monitors, so that large
 /// organisations are replanned less often.
-const FULL_PLAN_INTERVAL_PER_MONITOR: TimeDelta = TimeDelta::from_millis( 30);
+const FULL_PLAN_INTERVAL_PER_MONITOR: TimeDelta = TimeDelta::from_millis(30);
 /// Age at which an unchanged assignment set is re-signed.
 const RENEW_SET_AFTER: TimeDelta = TimeDelta::from_hours(1);
 
@@ -147,7 +147,8 @@ impl Planner {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let fleet = assignments::load_fleet(&mut tx, organisation_id).await?;
-        let changed = assignments::list_unplanned(&mut tx, organisation_id, MAX_CHANGES_PER_PLAN).await?;
+        let changed =
+            assignments::list_unplanned(&mut tx, organisation_id, MAX_CHANGES_PER_PLAN).await?;
         let total_monitors =
             if changed.is_empty() { 0 } else { monitors::count(&mut tx, organisation_id).await? };
         let counts = (changed.len(), usize::try_from(total_monitors).unwrap_or(usize::MAX));
@@ -157,7 +158,9 @@ impl Planner {
         let mut signed = 0;
         for batch in changed.chunks(PLANNER_BATCH_SIZE) {
             let ids: Vec<MonitorId> = batch.iter().map(|entry| entry.monitor_id).collect();
-            let Some(sets) = planner.plan_batch(&ids, batch, counts).await? else { return Ok(signed) };
+            let Some(sets) = planner.plan_batch(&ids, batch, counts).await? else {
+                return Ok(signed);
+            };
             signed += sets;
         }
         if changed.len() as i64 == MAX_CHANGES_PER_PLAN {
@@ -165,7 +168,11 @@ impl Planner {
         }
 
         let current = FullPlanState::new(lease, &fleet, now);
-        if !self.last_full_plans.get(&organisation_id).is_some_and(|last| last.is_valid_for(&current)) {
+        if !self
+            .last_full_plans
+            .get(&organisation_id)
+            .is_some_and(|last| last.is_valid_for(&current))
+        {
             // Clear the state first, so that the next run starts over if this replan fails partway.
             self.last_full_plans.remove(&organisation_id);
             let monitor_count =
@@ -175,13 +182,15 @@ impl Planner {
                 return Ok(signed);
             };
             signed += sets;
-            self.last_full_plans.insert(organisation_id, FullPlanState { monitor_count, ..current });
+            self.last_full_plans
+                .insert(organisation_id, FullPlanState { monitor_count, ..current });
         }
 
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let renew_before = now - RENEW_SET_AFTER;
-        let mut due = assignments::due_for_renewal(&mut tx, organisation_id, renew_before, now).await?;
+        let mut due =
+            assignments::due_for_renewal(&mut tx, organisation_id, renew_before, now).await?;
         let keys = shared.keys.active_fingerprints(KeyKind::Assignment);
         due.extend(assignments::find_stale_signatures(&mut tx, organisation_id, &keys).await?);
         due.sort_unstable();
@@ -192,7 +201,10 @@ impl Planner {
 }
 
 /// Plans all of an organisation's monitors in batches.
-async fn plan_all_monitors(planner: &OrganisationPlanner<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
+async fn plan_all_monitors(
+    planner: &OrganisationPlanner<'_>,
+    count: i64,
+) -> Result<Option<usize>, PlannerError> {
     let mut after = MonitorId::nil();
     let mut signed = 0;
     let count = usize::try_from(count).unwrap_or(usize::MAX);
@@ -209,11 +221,14 @@ async fn plan_all_monitors(planner: &OrganisationPlanner<'_>, count: i64) -> Res
 
         let mut tx = planner.shared.store.read().await?;
         let limit = PLANNER_BATCH_SIZE as i64;
-        let ids = assignments::list_monitor_ids(&mut tx, planner.organisation_id, after, limit).await?;
+        let ids =
+            assignments::list_monitor_ids(&mut tx, planner.organisation_id, after, limit).await?;
         drop(tx);
         let Some(last) = ids.last() else { return Ok(Some(signed)) };
         after = *last;
-        let Some(sets) = planner.plan_batch(&ids, &[], (count, count)).await? else { return Ok(None) };
+        let Some(sets) = planner.plan_batch(&ids, &[], (count, count)).await? else {
+            return Ok(None);
+        };
         signed += sets;
     }
 }
@@ -222,13 +237,23 @@ impl FullPlanState {
     fn new(lease: &Lease, fleet: &Fleet, planned_at: Timestamp) -> Self {
         let mut agents = input::agents_at(fleet, planned_at);
         agents.iter_mut().for_each(|agent| agent.complete_through = None);
-        Self { fence: lease.fencing_token, regions: fleet.regions.clone(), agents, planned_at, monitor_count: 0 }
+        Self {
+            fence: lease.fencing_token,
+            regions: fleet.regions.clone(),
+            agents,
+            planned_at,
+            monitor_count: 0,
+        }
     }
 
     /// Returns `true` if this full plan is recent and the fleet and lease are unchanged. The plan
     /// is also invalid if the clock has gone backwards.
     fn is_valid_for(&self, current: &Self) -> bool {
-        (self.planned_at..self.planned_at + FULL_PLAN_INTERVAL.max(self.monitor_count * FULL_PLAN_INTERVAL_PER_MONITOR)).contains(&current.planned_at)
-            && (self.fence, &self.regions, &self.agents) == (current.fence, &current.regions, &current.agents)
+        (self.planned_at
+            ..self.planned_at
+                + FULL_PLAN_INTERVAL.max(self.monitor_count * FULL_PLAN_INTERVAL_PER_MONITOR))
+            .contains(&current.planned_at)
+            && (self.fence, &self.regions, &self.agents)
+                == (current.fence, &current.regions, &current.agents)
     }
 }

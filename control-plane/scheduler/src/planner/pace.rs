@@ -35,7 +35,9 @@ impl Debouncer {
 
         let delay = match self.last_signing {
             // Sets were also signed very recently, so back off while changes keep arriving.
-            Some((finished_at, previous_delay)) if now.saturating_duration_since(finished_at) < 2 * DELAY_RANGE.1 => {
+            Some((finished_at, previous_delay))
+                if now.saturating_duration_since(finished_at) < 2 * DELAY_RANGE.1 =>
+            {
                 (2 * previous_delay).min(DELAY_RANGE.1)
             }
             _ => DELAY_RANGE.0,
@@ -70,6 +72,9 @@ mod tests {
 
         let before = debouncer.last_signing;
         debouncer.record_run(false, now + DELAY_RANGE.0);
-        assert_eq!(debouncer.last_signing, before, "a round without a new set costs agents nothing");
+        assert_eq!(
+            debouncer.last_signing, before,
+            "a round without a new set costs agents nothing"
+        );
     }
 }

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use hyperverge_control_base::keys::{KeyKind, Keys};
 use hyperverge_control_core::assignment::Region;
-use hyperverge_control_core::assignment::parts::{Layout, split_by_size, initial_max_part_bytes};
+use hyperverge_control_core::assignment::parts::{Layout, initial_max_part_bytes, split_by_size};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, AssignedMonitor, FleetAgent, SetHeader};
@@ -12,7 +12,7 @@ use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
 use hyperverge_protocol::limits;
-use hyperverge_protocol::monitor::{to_agent_json, sends_traceparent};
+use hyperverge_protocol::monitor::{sends_traceparent, to_agent_json};
 use hyperverge_protocol::wire;
 use prost::Message;
 use sha2::{Digest, Sha256};
@@ -90,7 +90,8 @@ impl Signer<'_> {
         let is_stored =
             assignments::update_set(tx, keys, organisation_id, &agent.id, &head, changed).await?;
         let trusted = &agent.trusted_keys;
-        assignments::record_signing_keys(tx, (organisation_id, &agent.id), &active_keys, trusted).await?;
+        assignments::record_signing_keys(tx, (organisation_id, &agent.id), &active_keys, trusted)
+            .await?;
         Ok(is_stored)
     }
 
@@ -101,8 +102,10 @@ impl Signer<'_> {
         mut parts: SetParts,
         changed_monitors: &BTreeSet<MonitorId>,
     ) -> Result<SetParts, SetError> {
-        let part_indices: BTreeSet<usize> =
-            changed_monitors.iter().map(|monitor_id| parts.layout.part_index(*monitor_id)).collect();
+        let part_indices: BTreeSet<usize> = changed_monitors
+            .iter()
+            .map(|monitor_id| parts.layout.part_index(*monitor_id))
+            .collect();
         for part in part_indices {
             let assigned = self.load_assignments(tx, agent, parts.layout.range(part)).await?;
             let limit = parts.layout.max_part_bytes();
@@ -131,11 +134,17 @@ impl Signer<'_> {
     ) -> Result<Vec<(MonitorId, wire::Assignment)>, StoreError> {
         let keys = self.keys;
         let organisation_id = self.organisation_id;
-        let monitors = assignments::load_assigned_monitors(tx, keys, organisation_id, &agent.id, ids).await?;
+        let monitors =
+            assignments::load_assigned_monitors(tx, keys, organisation_id, &agent.id, ids).await?;
         Ok(monitors.into_iter().filter_map(to_wire).collect())
     }
 
-    fn sign(&self, agent: &FleetAgent, parts: &SetParts, last_version: i64) -> Result<SetHeader, SetError> {
+    fn sign(
+        &self,
+        agent: &FleetAgent,
+        parts: &SetParts,
+        last_version: i64,
+    ) -> Result<SetHeader, SetError> {
         let id: Fingerprint = agent
             .id
             .parse()
@@ -151,7 +160,10 @@ impl Signer<'_> {
         keys.extend(Some(key.verifying_key()).filter(|signer| !keys.contains(signer)));
 
         let set = wire::AssignmentSet {
-            assignment_keys: keys.iter().map(|public_key| Bytes::copy_from_slice(public_key.as_bytes())).collect(),
+            assignment_keys: keys
+                .iter()
+                .map(|public_key| Bytes::copy_from_slice(public_key.as_bytes()))
+                .collect(),
             agent_id: Bytes::copy_from_slice(id.as_bytes()),
             version: version.unsigned_abs(),
             issued_ms: self.now.as_millis(),
@@ -175,7 +187,9 @@ impl SetParts {
     /// Recovers the parts of a stored set, or returns `None` if they must be rebuilt.
     fn from_head(head: SetHeader) -> Option<Self> {
         // An `issued_at` of zero marks a set that must be rebuilt.
-        let layout = Layout::from_lower_bounds(head.first_monitor_ids.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
+        let layout = Layout::from_lower_bounds(
+            head.first_monitor_ids.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?,
+        )?;
         let envelope = wire::Envelope::decode(head.envelope.as_slice()).ok()?;
         let set = wire::AssignmentSet::decode(envelope.payload).ok()?;
         let hashes: Vec<Hash> =
@@ -185,12 +199,18 @@ impl SetParts {
     }
 
     /// Replaces the contents of `part`, moving assignments beyond `limit` bytes into new parts.
-    fn replace_part(&mut self, part: usize, assigned: Vec<(MonitorId, wire::Assignment)>, limit: usize) {
+    fn replace_part(
+        &mut self,
+        part: usize,
+        assigned: Vec<(MonitorId, wire::Assignment)>,
+        limit: usize,
+    ) {
         let sizes: Vec<usize> = assigned.iter().map(encoded_size).collect();
         let mut assigned = assigned.into_iter();
         for (index, range) in split_by_size(&sizes, limit).into_iter().enumerate() {
             let chunk: Vec<_> = assigned.by_ref().take(range.len()).collect();
-            let first_monitor = chunk.first().map_or(MonitorId::nil(), |(monitor_id, _)| *monitor_id);
+            let first_monitor =
+                chunk.first().map_or(MonitorId::nil(), |(monitor_id, _)| *monitor_id);
             let part = if index == 0 { part } else { self.layout.push(first_monitor) };
             let assignments = chunk.into_iter().map(|(_, assignment)| assignment).collect();
             let payload = wire::AssignmentPart { assignments }.encode_to_vec();

@@ -3,7 +3,7 @@
 use super::sets::Signer;
 use super::{PlannerError, input};
 use crate::table::PLANNER;
-use hyperverge_control_core::assignment::{PlannerInput, Plan, monitors_without_votes, plan};
+use hyperverge_control_core::assignment::{Plan, PlannerInput, monitors_without_votes, plan};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
@@ -44,7 +44,8 @@ impl OrganisationPlanner<'_> {
         let input = PlannerInput { batch_size: planned_count, monitor_count, ..input };
         let draft = plan(&input, now);
         let without_votes = monitors_without_votes(&input, &draft).into_iter().collect();
-        let unchecked_but_up = states::find_up_monitors(&mut tx, organisation_id, without_votes).await?;
+        let unchecked_but_up =
+            states::find_up_monitors(&mut tx, organisation_id, without_votes).await?;
         drop(tx);
 
         if draft.is_empty() && unchecked_but_up.is_empty() && changed.is_empty() {
@@ -70,11 +71,22 @@ impl OrganisationPlanner<'_> {
 
         let changes_by_agent = changed_monitors_by_agent(&plan);
         let signed = self.sign_sets(&mut tx, &changes_by_agent, now).await?;
-        states::request_evaluation(&mut tx, organisation_id, changes_by_agent.into_values().flatten().collect())
-            .await?;
+        states::request_evaluation(
+            &mut tx,
+            organisation_id,
+            changes_by_agent.into_values().flatten().collect(),
+        )
+        .await?;
 
         let without_votes = monitors_without_votes(input, &plan);
-        let summary = evaluate_unchecked_monitors(&mut tx, organisation_id, without_votes, group_wait_ms, now).await?;
+        let summary = evaluate_unchecked_monitors(
+            &mut tx,
+            organisation_id,
+            without_votes,
+            group_wait_ms,
+            now,
+        )
+        .await?;
         assignments::remove_unplanned(&mut tx, organisation_id, changed).await?;
         tx.commit().await?;
 
@@ -83,7 +95,10 @@ impl OrganisationPlanner<'_> {
     }
 
     /// Re-signs the sets of the given agents, each in its own transaction.
-    pub(super) async fn renew_sets(&self, agent_ids: Vec<String>) -> Result<Option<usize>, PlannerError> {
+    pub(super) async fn renew_sets(
+        &self,
+        agent_ids: Vec<String>,
+    ) -> Result<Option<usize>, PlannerError> {
         let mut signed = 0;
         for agent in agent_ids {
             let Some(mut tx) = self.begin_with_lease().await? else { return Ok(None) };
@@ -192,17 +207,25 @@ async fn write_assignments(
 }
 
 /// Discards a distrusted agent's observations, so that its replacement starts from a clean state.
-async fn discard_distrusted_votes(tx: &mut Tx, organisation_id: OrganisationId, plan: &Plan) -> Result<(), StoreError> {
+async fn discard_distrusted_votes(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    plan: &Plan,
+) -> Result<(), StoreError> {
     let distrusted = plan.to_end.iter().filter(|end| end.agent_distrusted);
-    let monitor_regions: BTreeSet<_> = distrusted.map(|end| (end.monitor_id, end.region_id)).collect();
+    let monitor_regions: BTreeSet<_> =
+        distrusted.map(|end| (end.monitor_id, end.region_id)).collect();
     if monitor_regions.is_empty() {
         return Ok(());
     }
 
-    let monitors: BTreeSet<MonitorId> = monitor_regions.iter().map(|(monitor_id, _)| *monitor_id).collect();
+    let monitors: BTreeSet<MonitorId> =
+        monitor_regions.iter().map(|(monitor_id, _)| *monitor_id).collect();
     let monitors: Vec<MonitorId> = monitors.into_iter().collect();
     states::lock(tx, organisation_id, monitors.clone()).await?;
-    for (monitor_id, region_id, row) in states::load_region_states(tx, organisation_id, monitors).await? {
+    for (monitor_id, region_id, row) in
+        states::load_region_states(tx, organisation_id, monitors).await?
+    {
         if monitor_regions.contains(&(monitor_id, region_id)) {
             let row = row.reset_after_distrust();
             states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
@@ -221,7 +244,8 @@ async fn evaluate_unchecked_monitors(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    let still_up = states::find_up_monitors(tx, organisation_id, monitors.into_iter().collect()).await?;
+    let still_up =
+        states::find_up_monitors(tx, organisation_id, monitors.into_iter().collect()).await?;
     if still_up.is_empty() {
         return Ok(EvaluationSummary::default());
     }

@@ -18,9 +18,11 @@ pub(super) async fn write_steps(
     let mut summary = EvaluationSummary::default();
     let Some((ClaimedMark { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
 
-    let computed =
-        steps.iter().filter(|(_, step)| matches!(step, RecalculationStep::Computed(_) | RecalculationStep::Preview(_)));
-    states::lock(tx, *organisation_id, computed.map(|(claim, _)| claim.monitor_id).collect()).await?;
+    let computed = steps.iter().filter(|(_, step)| {
+        matches!(step, RecalculationStep::Computed(_) | RecalculationStep::Preview(_))
+    });
+    states::lock(tx, *organisation_id, computed.map(|(claim, _)| claim.monitor_id).collect())
+        .await?;
     let now = tx.now().await?;
     let ids = steps.iter().map(|(claim, _)| claim.monitor_id).collect();
     let still_claimed = record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
@@ -28,11 +30,18 @@ pub(super) async fn write_steps(
     let mut outage_spans = Vec::new();
     let mut rewrites = Vec::new();
     for (claim, step) in steps {
-        let (RecalculationStep::Computed(computed) | RecalculationStep::Preview(computed)) = step else { continue };
+        let (RecalculationStep::Computed(computed) | RecalculationStep::Preview(computed)) = step
+        else {
+            continue;
+        };
         let outage_start = computed.outages.first().map(|first| first.started_at);
         let failure_end = computed.failures.iter().find_map(|failure_end| failure_end.ended_at);
-        outage_spans.extend(outage_start.into_iter().chain(failure_end).min().map(|start| claim.span(start..now)));
-        if matches!(step, RecalculationStep::Computed(_)) && still_claimed.contains(&claim.monitor_id) {
+        outage_spans.extend(
+            outage_start.into_iter().chain(failure_end).min().map(|start| claim.span(start..now)),
+        );
+        if matches!(step, RecalculationStep::Computed(_))
+            && still_claimed.contains(&claim.monitor_id)
+        {
             rewrites.push((claim.span(computed.rewrite_range.clone()), &computed.rewrite));
         }
     }
@@ -46,7 +55,8 @@ pub(super) async fn write_steps(
     let mut complete = Vec::new();
     let mut remainders = Vec::new();
     for (claim, step) in steps {
-        let existing = incidents_by_monitor.get(&claim.monitor_id).map(Vec::as_slice).unwrap_or_default();
+        let existing =
+            incidents_by_monitor.get(&claim.monitor_id).map(Vec::as_slice).unwrap_or_default();
         if let RecalculationStep::Preview(computed) = step {
             let summary = &mut summary;
             IncidentRepairer { claim, computed, stored_incidents, group_wait, now, summary }
@@ -60,7 +70,9 @@ pub(super) async fn write_steps(
 
         let mark = claim.mark;
         let remainder = match step {
-            RecalculationStep::Pending | RecalculationStep::Preview(_) => Some((mark, mark.retry_at(now))),
+            RecalculationStep::Pending | RecalculationStep::Preview(_) => {
+                Some((mark, mark.retry_at(now)))
+            }
             RecalculationStep::Empty => None,
             RecalculationStep::Computed(computed) => {
                 let ComputedSegment { window, rewrite, .. } = &**computed;
@@ -68,7 +80,9 @@ pub(super) async fn write_steps(
                 IncidentRepairer { claim, computed, stored_incidents, group_wait, now, summary }
                     .repair(tx, existing)
                     .await?;
-                let due_at = |remaining: &RecomputeRequest| if window.is_last() { remaining.retry_at(now) } else { now };
+                let due_at = |remaining: &RecomputeRequest| {
+                    if window.is_last() { remaining.retry_at(now) } else { now }
+                };
                 mark.remainder(window, rewrite).map(|remaining| (remaining, due_at(&remaining)))
             }
         };

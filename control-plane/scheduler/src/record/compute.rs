@@ -5,7 +5,8 @@ use super::parts::{PendingSegment, select_segments};
 use hyperverge_control_core::history::{History, Revision};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{
-    RecomputeCause, Outage, VerdictHistory, RegionFailure, HistoryRewrite, Window, may_have_failure_rate, compute_history, plan_rewrite,
+    HistoryRewrite, Outage, RecomputeCause, RegionFailure, VerdictHistory, Window, compute_history,
+    may_have_failure_rate, plan_rewrite,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::shared::Shared;
@@ -56,25 +57,30 @@ pub(super) async fn compute_steps(
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let retained_from = now - i64::from(shared.settings().retention.results_days) * DAY;
-    let (mut steps, parts) = select_segments(&mut tx, organisation_id, claims, retained_from, now).await?;
+    let (mut steps, parts) =
+        select_segments(&mut tx, organisation_id, claims, retained_from, now).await?;
 
-    let (mut intermittent, mut ready): (Vec<PendingSegment>, Vec<PendingSegment>) = load_inputs(&mut tx, organisation_id, parts)
-        .await?
-        .into_iter()
-        .partition(|part| may_have_failure_rate(&part.history, &part.stored_verdicts, part.claim.mark.cause));
+    let (mut intermittent, mut ready): (Vec<PendingSegment>, Vec<PendingSegment>) =
+        load_inputs(&mut tx, organisation_id, parts).await?.into_iter().partition(|part| {
+            may_have_failure_rate(&part.history, &part.stored_verdicts, part.claim.mark.cause)
+        });
     let ids: Vec<MonitorId> = intermittent.iter().map(|part| part.claim.monitor_id).collect();
     let recent = states::load_recent_checks(&mut tx, organisation_id, &ids).await?;
 
     intermittent.retain_mut(|part| {
         let ClaimedMark { monitor_id, mark, .. } = part.claim;
-        let can_wait = mark.cause != RecomputeCause::Upgrade && now - mark.marked_at < MAX_INTERMITTENT_WAIT;
-        if can_wait && !part.is_preview && recent.get(&monitor_id).is_some_and(|checks| checks.is_rate_suspected())
+        let can_wait =
+            mark.cause != RecomputeCause::Upgrade && now - mark.marked_at < MAX_INTERMITTENT_WAIT;
+        if can_wait
+            && !part.is_preview
+            && recent.get(&monitor_id).is_some_and(|checks| checks.is_rate_suspected())
         {
             steps.push((part.claim, RecalculationStep::Pending));
             return false;
         }
 
-        let widened = part.window.extend_for_failure_rate(&part.history.revisions, part.retained_from, now);
+        let widened =
+            part.window.extend_for_failure_rate(&part.history.revisions, part.retained_from, now);
         part.original_window = Some(std::mem::replace(&mut part.window, widened));
         true
     });
@@ -85,17 +91,39 @@ pub(super) async fn compute_steps(
     Ok(steps)
 }
 
-fn compute_segment(PendingSegment { history, stored_verdicts, window: rewrite_window, original_window, is_preview, .. }: PendingSegment) -> RecalculationStep {
-    let Some(latest_revision) = history.revisions.last().cloned() else { return RecalculationStep::Empty };
+fn compute_segment(
+    PendingSegment {
+        history,
+        stored_verdicts,
+        window: rewrite_window,
+        original_window,
+        is_preview,
+        ..
+    }: PendingSegment,
+) -> RecalculationStep {
+    let Some(latest_revision) = history.revisions.last().cloned() else {
+        return RecalculationStep::Empty;
+    };
     let mut window = original_window.unwrap_or_else(|| rewrite_window.clone());
     window.range.end = rewrite_window.range.end.max(window.range.start + TimeDelta::MILLISECOND);
 
-    let VerdictHistory { changes, mut outages, failures } = compute_history(history, &stored_verdicts, &rewrite_window);
+    let VerdictHistory { changes, mut outages, failures } =
+        compute_history(history, &stored_verdicts, &rewrite_window);
     outages.retain(|outage| outage.ended_at.is_none_or(|ended_at| ended_at > window.range.start));
     let rewrite = plan_rewrite(&stored_verdicts, &changes, &rewrite_window.range);
-    let computed =
-        Box::new(ComputedSegment { window, rewrite_range: rewrite_window.range, rewrite, outages, failures, latest_revision });
-    if is_preview { RecalculationStep::Preview(computed) } else { RecalculationStep::Computed(computed) }
+    let computed = Box::new(ComputedSegment {
+        window,
+        rewrite_range: rewrite_window.range,
+        rewrite,
+        outages,
+        failures,
+        latest_revision,
+    });
+    if is_preview {
+        RecalculationStep::Preview(computed)
+    } else {
+        RecalculationStep::Computed(computed)
+    }
 }
 
 /// Loads the checks and stored verdicts that each segment depends on.
@@ -104,8 +132,10 @@ async fn load_inputs(
     organisation_id: OrganisationId,
     mut parts: Vec<PendingSegment>,
 ) -> Result<Vec<PendingSegment>, StoreError> {
-    let required_range =
-        |window: &Window| window.read_range.start..window.read_range.end.max(window.range.end) + TimeDelta::MILLISECOND;
+    let required_range = |window: &Window| {
+        window.read_range.start
+            ..window.read_range.end.max(window.range.end) + TimeDelta::MILLISECOND
+    };
     let ranges = parts.iter().map(|part| required_range(&part.window));
     let Some(overall_range) = ranges.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
         return Ok(parts);

@@ -30,7 +30,10 @@ pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<bool, StoreE
     Ok(recalculate_batch(shared, holder).await? != Backlog::Empty)
 }
 
-pub(crate) async fn recalculate_batch(shared: &Shared, holder: ProcessId) -> Result<Backlog, StoreError> {
+pub(crate) async fn recalculate_batch(
+    shared: &Shared,
+    holder: ProcessId,
+) -> Result<Backlog, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let is_upgrade = !record::any_due(&mut tx, false, now).await?;
@@ -72,13 +75,20 @@ async fn compute_within_budget(
     claims: &[ClaimedMark],
     is_upgrade: bool,
 ) -> Result<Vec<(ClaimedMark, RecalculationStep)>, StoreError> {
-    let (budget, mut batch_size) = if is_upgrade { (UPGRADE_TIME_BUDGET, 1) } else { (RECALCULATION_TIME_BUDGET, QUERY_BATCH_SIZE) };
+    let (budget, mut batch_size) = if is_upgrade {
+        (UPGRADE_TIME_BUDGET, 1)
+    } else {
+        (RECALCULATION_TIME_BUDGET, QUERY_BATCH_SIZE)
+    };
     let started = clock::monotonic();
     let mut steps = Vec::new();
     while let remaining @ [first, ..] = &claims[steps.len()..] {
         let organisation_id = first.organisation_id;
-        let count = remaining.iter().take_while(|claim| claim.organisation_id == organisation_id).count();
-        match compute::compute_steps(shared, organisation_id, &remaining[..count.min(batch_size)]).await {
+        let count =
+            remaining.iter().take_while(|claim| claim.organisation_id == organisation_id).count();
+        match compute::compute_steps(shared, organisation_id, &remaining[..count.min(batch_size)])
+            .await
+        {
             // Retry one monitor at a time, so that a monitor with unreadable data doesn't block the
             // others.
             Err(StoreError::Column { .. }) if batch_size > 1 => batch_size = 1,

@@ -43,9 +43,18 @@ pub(super) async fn select_segments(
     let spans: Vec<_> = claims.iter().map(|claim| claim.span(claim.mark.from..now)).collect();
     let mut watermarks =
         record::load_watermarks(tx, organisation_id, &spans, Timestamp::MAX).await?;
-    let pending_resolutions = record::load_deferred_recoveries(tx, organisation_id, claims, now).await?;
+    let pending_resolutions =
+        record::load_deferred_recoveries(tx, organisation_id, claims, now).await?;
     if !pending_resolutions.is_empty() {
-        let with_grace = record::load_watermarks(tx, organisation_id, &spans, now - OFFLINE_AGENT_GRACE).await?; for ((claim, watermark), grace_watermark) in claims.iter().zip(&mut watermarks).zip(with_grace) { if pending_resolutions.contains_key(&claim.monitor_id) { *watermark = grace_watermark; } }
+        let with_grace =
+            record::load_watermarks(tx, organisation_id, &spans, now - OFFLINE_AGENT_GRACE).await?;
+        for ((claim, watermark), grace_watermark) in
+            claims.iter().zip(&mut watermarks).zip(with_grace)
+        {
+            if pending_resolutions.contains_key(&claim.monitor_id) {
+                *watermark = grace_watermark;
+            }
+        }
     }
 
     let ids = claims.iter().map(|claim| claim.monitor_id).collect();
@@ -59,8 +68,12 @@ pub(super) async fn select_segments(
         let is_upgrade = mark.cause == RecomputeCause::Upgrade;
         // Unless results arrived late, a resolution only depends on the results up to the time of
         // recovery.
-        let has_all_results = |resolution: &DeferredRecovery| mark.cause == RecomputeCause::StateChange && resolution.ended_at <= complete_through;
-        let is_urgent = pending_resolutions.get(&monitor_id).is_some_and(|resolution| resolution.is_due || has_all_results(resolution));
+        let has_all_results = |resolution: &DeferredRecovery| {
+            mark.cause == RecomputeCause::StateChange && resolution.ended_at <= complete_through
+        };
+        let is_urgent = pending_resolutions
+            .get(&monitor_id)
+            .is_some_and(|resolution| resolution.is_due || has_all_results(resolution));
         let is_preview = complete_through < mark.until && !is_upgrade && is_urgent;
         if !is_preview && !mark.is_ready(complete_through, now) {
             steps.push((claim, RecalculationStep::Pending));
@@ -69,8 +82,10 @@ pub(super) async fn select_segments(
 
         let complete_through = if is_preview { now } else { complete_through };
         let revisions = revisions.remove(&monitor_id).unwrap_or_default();
-        let probed_revisions = revisions.iter().filter(|revision| revision.spec.kind != Kind::Heartbeat);
-        let Some(interval) = probed_revisions.map(|revision| revision.spec.interval.as_millis()).min()
+        let probed_revisions =
+            revisions.iter().filter(|revision| revision.spec.kind != Kind::Heartbeat);
+        let Some(interval) =
+            probed_revisions.map(|revision| revision.spec.interval.as_millis()).min()
         else {
             steps.push((claim, RecalculationStep::Empty));
             continue;
@@ -82,16 +97,30 @@ pub(super) async fn select_segments(
             retained_from = retained_from.max(record::retention_start(tx, &claim, now).await?);
             mark.from = mark.from.max(retained_from);
         }
-        let Some(window) = mark.next_window(&revisions, retained_from, complete_through, now) else {
+        let Some(window) = mark.next_window(&revisions, retained_from, complete_through, now)
+        else {
             let is_early = !is_upgrade && complete_through < mark.until.min(now);
-            steps.push((claim, if is_early { RecalculationStep::Pending } else { RecalculationStep::Empty }));
+            steps.push((
+                claim,
+                if is_early { RecalculationStep::Pending } else { RecalculationStep::Empty },
+            ));
             continue;
         };
 
-        estimated_checks += window.read_range.end.as_millis().abs_diff(window.read_range.start.as_millis()) / interval.max(1);
+        estimated_checks +=
+            window.read_range.end.as_millis().abs_diff(window.read_range.start.as_millis())
+                / interval.max(1);
         let history = History { revisions, ..History::default() };
         let stored_verdicts = Vec::new();
-        parts.push(PendingSegment { claim, is_preview, retained_from, window, original_window: None, history, stored_verdicts });
+        parts.push(PendingSegment {
+            claim,
+            is_preview,
+            retained_from,
+            window,
+            original_window: None,
+            history,
+            stored_verdicts,
+        });
         if estimated_checks >= MAX_CHECKS_PER_BATCH {
             break;
         }

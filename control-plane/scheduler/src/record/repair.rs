@@ -4,11 +4,11 @@ use super::compute::ComputedSegment;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{
-    Change, CorrectedSpan, DetectionDelay, ClosureReason, MissedOutage, Incident, Track, correct_span, resolve_retroactively,
-    backfill_incident, open_retroactively,
+    Change, ClosureReason, CorrectedSpan, DetectionDelay, Incident, MissedOutage, Track,
+    backfill_incident, correct_span, open_retroactively, resolve_retroactively,
 };
 use hyperverge_control_core::record::{
-    RecomputeCause, ExistingIncident, Outage, IncidentRepair, end_time_repairs, plan_repairs,
+    ExistingIncident, IncidentRepair, Outage, RecomputeCause, end_time_repairs, plan_repairs,
 };
 use hyperverge_control_core::recovery::ResolutionOutcome;
 use hyperverge_control_core::subject::SubjectKind;
@@ -35,7 +35,8 @@ impl<'a> IncidentRepairer<'a> {
     fn plan_repairs(&self, existing: &[ExistingIncident]) -> Vec<IncidentRepair<'a>> {
         let ComputedSegment { window, outages, failures, .. } = self.computed;
         let cause = self.claim.mark.cause;
-        let mut planned: Vec<IncidentRepair<'a>> = end_time_repairs((failures, outages), existing, window, cause);
+        let mut planned: Vec<IncidentRepair<'a>> =
+            end_time_repairs((failures, outages), existing, window, cause);
         planned.extend(plan_repairs(outages, existing, window, cause));
         planned
     }
@@ -47,7 +48,9 @@ impl<'a> IncidentRepairer<'a> {
     ) -> Result<(), StoreError> {
         for repair in self.plan_repairs(existing) {
             match repair {
-                IncidentRepair::CreateMissing(outage) => self.add_missed_incident(tx, outage).await?,
+                IncidentRepair::CreateMissing(outage) => {
+                    self.add_missed_incident(tx, outage).await?
+                }
                 IncidentRepair::Split { recovered_at, end, next } => {
                     self.split_incident(tx, (recovered_at, end), next).await?
                 }
@@ -67,7 +70,9 @@ impl<'a> IncidentRepairer<'a> {
     ) -> Result<(), StoreError> {
         for repair in self.plan_repairs(existing) {
             if let IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } = repair
-                && existing.iter().any(|incident| incident.id == incident_id && incident.ended_at.is_some())
+                && existing
+                    .iter()
+                    .any(|incident| incident.id == incident_id && incident.ended_at.is_some())
             {
                 self.correct_span(tx, incident_id, (started_at, recovered_at)).await?;
             }
@@ -83,15 +88,19 @@ impl<'a> IncidentRepairer<'a> {
     ) -> Result<(), StoreError> {
         let ClaimedMark { organisation_id, mark, .. } = *self.claim;
         let Some(incident) = self.stored_incidents.get(&id) else { return Ok(()) };
-        if incident.resolved_at.is_none() && let Some(recovery_time) = recovered_at {
+        if incident.resolved_at.is_none()
+            && let Some(recovery_time) = recovered_at
+        {
             record::set_recovered_at(tx, self.claim, recovery_time).await?;
         }
 
         let span = incident.started_at..recovered_at.unwrap_or(self.now);
         let delay = self.delay_reason(tx, &span).await?;
         let mut outages = self.computed.outages.iter();
-        let all_regions_up = outages.any(|outage| outage.ended_at == recovered_at && outage.all_up_at.is_some());
-        let Some(mut span) = correct_span(incident, (started_at, recovered_at), all_regions_up, delay)
+        let all_regions_up =
+            outages.any(|outage| outage.ended_at == recovered_at && outage.all_up_at.is_some());
+        let Some(mut span) =
+            correct_span(incident, (started_at, recovered_at), all_regions_up, delay)
         else {
             return Ok(());
         };
@@ -107,26 +116,40 @@ impl<'a> IncidentRepairer<'a> {
     }
 
     /// Creates an already resolved incident for an outage that live evaluation missed.
-    async fn add_missed_incident(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
-        let Outage { started_at, ended_at, worst: ref worst_evaluation, end: Some(end), .. } = *outage else {
+    async fn add_missed_incident(
+        &mut self,
+        tx: &mut Tx,
+        outage: &Outage,
+    ) -> Result<(), StoreError> {
+        let Outage { started_at, ended_at, worst: ref worst_evaluation, end: Some(end), .. } =
+            *outage
+        else {
             return Ok(());
         };
 
         let spec = &self.computed.latest_revision.spec;
         let span = started_at..ended_at.unwrap_or(self.now);
-        let delay = self.delay_reason(tx, &span).await?.or(outage.is_notifiable().then_some(DetectionDelay::RecoveredFirst));
-        let is_deleted =
-            self.computed.latest_revision.deleted && self.computed.latest_revision.created_at == span.end;
-        let end = if is_deleted { ResolutionOutcome::Unrecovered(ClosureReason::Deleted) } else { end };
+        let delay = self
+            .delay_reason(tx, &span)
+            .await?
+            .or(outage.is_notifiable().then_some(DetectionDelay::RecoveredFirst));
+        let is_deleted = self.computed.latest_revision.deleted
+            && self.computed.latest_revision.created_at == span.end;
+        let end =
+            if is_deleted { ResolutionOutcome::Unrecovered(ClosureReason::Deleted) } else { end };
         let missed_outage = MissedOutage { spec, span, worst_evaluation, delay, end };
-        let Some((input, opened, resolved)) = backfill_incident(&missed_outage, self.group_wait, self.now)
+        let Some((input, opened, resolved)) =
+            backfill_incident(&missed_outage, self.group_wait, self.now)
         else {
             return Ok(());
         };
 
-        let id = self.store_change(tx, (Track::Verdict, None), (opened, json!(input)), ended_at).await?;
+        let id =
+            self.store_change(tx, (Track::Verdict, None), (opened, json!(input)), ended_at).await?;
         let incident = incidents::get(tx, self.claim.organisation_id, id).await?;
-        self.store_change(tx, (Track::Verdict, incident), (resolved, history_evidence()), ended_at).await.map(drop)
+        self.store_change(tx, (Track::Verdict, incident), (resolved, history_evidence()), ended_at)
+            .await
+            .map(drop)
     }
 
     /// Resolves the open incident and opens a new incident for `next`, which live evaluation then
@@ -141,14 +164,23 @@ impl<'a> IncidentRepairer<'a> {
         let spec = &self.computed.latest_revision.spec;
         let id = monitor_id.to_string();
         let open = incidents::lock_open(tx, organisation_id, SubjectKind::Monitor, &id).await?;
-        let opened = open_retroactively(spec, &next.worst, next.started_at, self.group_wait, self.now);
+        let opened =
+            open_retroactively(spec, &next.worst, next.started_at, self.group_wait, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
-        let Some(resolved) = resolve_retroactively(spec, &open, (&(recovered_at..next.started_at), end), self.now) else {
+        let Some(resolved) =
+            resolve_retroactively(spec, &open, (&(recovered_at..next.started_at), end), self.now)
+        else {
             return Ok(());
         };
 
         let track = incident.track;
-        self.store_change(tx, (track, Some(incident)), (resolved, history_evidence()), Some(recovered_at)).await?;
+        self.store_change(
+            tx,
+            (track, Some(incident)),
+            (resolved, history_evidence()),
+            Some(recovered_at),
+        )
+        .await?;
         self.store_change(tx, (track, None), (opened, json!(input)), None).await.map(drop)
     }
 
@@ -169,13 +201,22 @@ impl<'a> IncidentRepairer<'a> {
     }
 
     /// Returns the reason why the results in `span` arrived late, or `None` if they were on time.
-    async fn delay_reason(&self, tx: &mut Tx, span: &Range<Timestamp>) -> Result<Option<DetectionDelay>, StoreError> {
+    async fn delay_reason(
+        &self,
+        tx: &mut Tx,
+        span: &Range<Timestamp>,
+    ) -> Result<Option<DetectionDelay>, StoreError> {
         if self.claim.mark.cause != RecomputeCause::LateResults {
             return Ok(None);
         }
         let downtimes = presence::downtime_periods(tx, Role::Gateway, span.start, self.now).await?;
-        let was_gateway_down = downtimes.iter().any(|downtime| downtime.start < span.end && span.start < downtime.end);
-        Ok(Some(if was_gateway_down { DetectionDelay::ControlPlaneDown } else { DetectionDelay::AgentsDisconnected }))
+        let was_gateway_down =
+            downtimes.iter().any(|downtime| downtime.start < span.end && span.start < downtime.end);
+        Ok(Some(if was_gateway_down {
+            DetectionDelay::ControlPlaneDown
+        } else {
+            DetectionDelay::AgentsDisconnected
+        }))
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::limits::TRACE_QUEUE_TIMEOUT;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::trace::{ExistingTrace, uses_tcp, needs_trace, is_reusable};
+use hyperverge_control_core::trace::{ExistingTrace, is_reusable, needs_trace, uses_tcp};
 use hyperverge_control_store::traces::{self, Trace, TraceSource};
 use hyperverge_control_store::{Store, StoreError, Tx, monitors};
 use std::collections::BTreeMap;
@@ -23,7 +23,8 @@ pub(super) async fn request_missing_traces(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<(), StoreError> {
-    let missing = find_missing_traces(&mut store.read().await?, organisation_id, monitor_ids).await?;
+    let missing =
+        find_missing_traces(&mut store.read().await?, organisation_id, monitor_ids).await?;
     if missing.is_empty() {
         return Ok(());
     }
@@ -36,14 +37,20 @@ pub(super) async fn request_missing_traces(
     }
 
     for MissingTrace { incident_id, number, source } in missing {
-        let same_route = recent.entry((source.agent_id.clone(), source.address.clone())).or_default();
-        if let Some(reusable) = same_route.iter().find(|trace| is_reusable(trace.path.outcome, source.is_failing)) {
-            traces::attach_to_incident(&mut tx, organisation_id, incident_id, number, reusable).await?;
+        let same_route =
+            recent.entry((source.agent_id.clone(), source.address.clone())).or_default();
+        if let Some(reusable) =
+            same_route.iter().find(|trace| is_reusable(trace.path.outcome, source.is_failing))
+        {
+            traces::attach_to_incident(&mut tx, organisation_id, incident_id, number, reusable)
+                .await?;
             continue;
         }
         let trace = Trace::new(clock::new_id(), &source, now);
-        if traces::attach_to_incident(&mut tx, organisation_id, incident_id, number, &trace).await? {
-            traces::insert(&mut tx, organisation_id, &trace, None, now + TRACE_QUEUE_TIMEOUT).await?;
+        if traces::attach_to_incident(&mut tx, organisation_id, incident_id, number, &trace).await?
+        {
+            traces::insert(&mut tx, organisation_id, &trace, None, now + TRACE_QUEUE_TIMEOUT)
+                .await?;
             same_route.push(trace);
         }
     }
@@ -59,7 +66,8 @@ async fn find_missing_traces(
 ) -> Result<Vec<MissingTrace>, StoreError> {
     let now = tx.now().await?;
     let specs = monitors::latest_specs(tx, organisation_id, monitor_ids).await?;
-    let ids: Vec<MonitorId> = specs.iter().filter(|(_, spec)| uses_tcp(spec)).map(|(id, _)| *id).collect();
+    let ids: Vec<MonitorId> =
+        specs.iter().filter(|(_, spec)| uses_tcp(spec)).map(|(id, _)| *id).collect();
     let incidents = traces::open_incidents(tx, organisation_id, &ids).await?;
     let sources = traces::load_sources(tx, organisation_id, ids).await?;
     let incident_ids = incidents.keys().copied().collect();
@@ -67,12 +75,17 @@ async fn find_missing_traces(
 
     let mut missing = Vec::new();
     for (incident_id, monitor_id) in incidents {
-        for source in sources.get(&monitor_id).into_iter().flatten().filter(|source| source.is_online) {
+        for source in
+            sources.get(&monitor_id).into_iter().flatten().filter(|source| source.is_online)
+        {
             let Some(address) = &source.address else { continue };
             let existing: Vec<_> = (stored.get(&incident_id).into_iter().flatten())
                 .filter(|trace| trace.region == source.region)
                 .filter_map(|trace| {
-                    Some(ExistingTrace { address: trace.address.as_ref()?, outcome: trace.path.outcome })
+                    Some(ExistingTrace {
+                        address: trace.address.as_ref()?,
+                        outcome: trace.path.outcome,
+                    })
                 })
                 .collect();
             if needs_trace(&existing, address, source.is_failing) {

@@ -6,8 +6,10 @@
 mod incidents;
 
 use super::confirmations::{ConfirmationError, load_signing_keys};
-use crate::limits::{MAX_TRACE_CANDIDATES, TRACE_BATCH_SIZE, TRACE_ORDER_TIMEOUT, TRACE_RECHECK_INTERVAL};
-use crate::task::{TaskResult, TaskContext, Worker};
+use crate::limits::{
+    MAX_TRACE_CANDIDATES, TRACE_BATCH_SIZE, TRACE_ORDER_TIMEOUT, TRACE_RECHECK_INTERVAL,
+};
+use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use bytes::Bytes;
 use hyperverge_control_core::time::Timestamp;
@@ -35,7 +37,10 @@ impl Worker for Tracer {
 }
 
 /// Requests any traceroutes that incidents are missing, and signs pending orders.
-pub async fn run_once(shared: &Shared, last_examined: &mut LastExamined) -> Result<(), ConfirmationError> {
+pub async fn run_once(
+    shared: &Shared,
+    last_examined: &mut LastExamined,
+) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let failing = traces::list_failing_monitors(&mut tx, MAX_TRACE_CANDIDATES).await?;
@@ -43,7 +48,10 @@ pub async fn run_once(shared: &Shared, last_examined: &mut LastExamined) -> Resu
 
     last_examined.retain(|_, examined_at| now - *examined_at < TRACE_RECHECK_INTERVAL);
     let mut due: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    let unexamined = failing.into_iter().filter(|monitor| !last_examined.contains_key(monitor)); for monitor in unexamined.take(TRACE_BATCH_SIZE) { due.entry(monitor.organisation_id).or_default().push(monitor); }
+    let unexamined = failing.into_iter().filter(|monitor| !last_examined.contains_key(monitor));
+    for monitor in unexamined.take(TRACE_BATCH_SIZE) {
+        due.entry(monitor.organisation_id).or_default().push(monitor);
+    }
 
     for (organisation_id, monitors) in due {
         let ids = monitors.iter().map(|monitor| monitor.monitor_id).collect();
@@ -60,7 +68,8 @@ async fn sign_orders(shared: &Shared) -> Result<(), ConfirmationError> {
     if orders.is_empty() {
         return Ok(());
     }
-    let signing_keys = load_signing_keys(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
+    let signing_keys =
+        load_signing_keys(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
 
     let mut tx = shared.store.begin().await?;

@@ -37,7 +37,10 @@ async fn response_warns_about_regions_with_outdated_agents() {
             assert_eq!(warning.is_some(), expected_warning.is_some(), "{created}");
             let message = warning.unwrap_or_default();
             assert!(message.contains(expected_warning.unwrap_or_default()), "{message}");
-            assert!(message.is_empty() || message.starts_with("no agent in eu-west can run"), "{message}");
+            assert!(
+                message.is_empty() || message.starts_with("no agent in eu-west can run"),
+                "{message}"
+            );
         }
     })
     .await;

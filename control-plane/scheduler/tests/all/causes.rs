@@ -12,7 +12,12 @@ use serde_json::json;
 
 /// Stores results in which each region most recently reached `address` and was served the
 /// certificate `leaf`.
-async fn store_results(env: &MultiRegionFixture, monitor: MonitorId, address: &str, leaf: Option<u8>) {
+async fn store_results(
+    env: &MultiRegionFixture,
+    monitor: MonitorId,
+    address: &str,
+    leaf: Option<u8>,
+) {
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
     let details = leaf.map(|leaf| {
@@ -51,7 +56,10 @@ async fn store_results(env: &MultiRegionFixture, monitor: MonitorId, address: &s
     tx.commit().await.unwrap();
 }
 
-async fn add_monitors<const N: usize>(env: &MultiRegionFixture, sites: [&str; N]) -> [MonitorId; N] {
+async fn add_monitors<const N: usize>(
+    env: &MultiRegionFixture,
+    sites: [&str; N],
+) -> [MonitorId; N] {
     let mut ids = [MonitorId::nil(); N];
     for (id, site) in ids.iter_mut().zip(sites) {
         *id = env.create_monitor(site, &format!("www.{site}.example"), json!({})).await;
@@ -158,7 +166,12 @@ async fn only_certificate_failures_are_grouped_by_certificate() {
 }
 
 /// Stores a failed check that has failure details but saw no certificate.
-async fn store_failure(scene: &MultiRegionFixture, monitor_id: Uuid, message: &str, trace_seed: u64) {
+async fn store_failure(
+    scene: &MultiRegionFixture,
+    monitor_id: Uuid,
+    message: &str,
+    trace_seed: u64,
+) {
     let mut tx = scene.begin().await;
     let now = tx.now().await.unwrap();
     let (region_id, agent) = scene.region_agent(0);

@@ -19,7 +19,12 @@ const NO_NOTIFICATIONS: [&str; 0] = [];
 
 /// Stores three checks of a certificate that expires in `remaining_s` seconds, and returns the
 /// resulting notifications.
-async fn observe_certificate(env: &mut MultiRegionFixture, monitors: &[MonitorId], remaining_s: i64, lifetime_s: i64) -> Vec<String> {
+async fn observe_certificate(
+    env: &mut MultiRegionFixture,
+    monitors: &[MonitorId],
+    remaining_s: i64,
+    lifetime_s: i64,
+) -> Vec<String> {
     let sent_before = env.outbox().await.len();
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
@@ -33,8 +38,7 @@ async fn observe_certificate(env: &mut MultiRegionFixture, monitors: &[MonitorId
         complete_through: None,
     };
 
-    let tls =
-        TlsDetails { fingerprint: vec![7; 32].into(), lifetime_s, ..TlsDetails::default() };
+    let tls = TlsDetails { fingerprint: vec![7; 32].into(), lifetime_s, ..TlsDetails::default() };
     let details = Details { tls: Some(tls), ..Details::default() }.encode_to_vec();
     let result = |monitor_id, slot: i64| NewResult {
         monitor_id,
@@ -80,7 +84,10 @@ async fn shared_certificate_warns_twice_and_resolves_on_renewal() {
         env.set_failing_regions(&ids, &[]).await;
 
         assert_eq!(observe_certificate(&mut env, &ids, 10 * DAY, 90 * DAY).await, NO_NOTIFICATIONS);
-        assert_eq!(observe_certificate(&mut env, &ids, 8 * DAY, 90 * DAY).await, ["hook opened shop"]);
+        assert_eq!(
+            observe_certificate(&mut env, &ids, 8 * DAY, 90 * DAY).await,
+            ["hook opened shop"]
+        );
         let (_, warning) = env.outbox().await.remove(0);
         assert_eq!((&*warning.severity, &*warning.verdict), ("warning", "degraded"));
         assert_eq!(warning.group.unwrap().members, ["shop", "blog"]);
@@ -89,9 +96,15 @@ async fn shared_certificate_warns_twice_and_resolves_on_renewal() {
         assert!(verdicts.unwrap().values().all(|state| state.verdict == Verdict::Up));
 
         assert_eq!(observe_certificate(&mut env, &ids, 3 * DAY, 90 * DAY).await, NO_NOTIFICATIONS);
-        assert_eq!(observe_certificate(&mut env, &ids, 36 * HOUR, 90 * DAY).await, ["hook widened shop"]);
+        assert_eq!(
+            observe_certificate(&mut env, &ids, 36 * HOUR, 90 * DAY).await,
+            ["hook widened shop"]
+        );
         assert_eq!(observe_certificate(&mut env, &ids, HOUR, 90 * DAY).await, NO_NOTIFICATIONS);
-        assert_eq!(observe_certificate(&mut env, &ids, 90 * DAY, 90 * DAY).await, ["hook resolved shop"]);
+        assert_eq!(
+            observe_certificate(&mut env, &ids, 90 * DAY, 90 * DAY).await,
+            ["hook resolved shop"]
+        );
     })
     .await;
 }
@@ -102,12 +115,19 @@ async fn outage_does_not_resolve_certificate_warning() {
         let mut env = MultiRegionFixture::new(store, 3).await;
         let shop = [env.create_monitor("shop", "shop.example", json!({})).await];
         env.set_failing_regions(&shop, &[0]).await;
-        assert_eq!(observe_certificate(&mut env, &shop, 13 * DAY, 365 * DAY).await, ["hook opened shop"]);
+        assert_eq!(
+            observe_certificate(&mut env, &shop, 13 * DAY, 365 * DAY).await,
+            ["hook opened shop"]
+        );
         env.set_failing_regions(&shop, &[0, 1, 2]).await;
         assert_eq!(env.incident_for("shop").await.verdict, Verdict::Down);
         env.set_failing_regions(&shop, &[]).await;
-        let open = env.incidents().await.into_iter().filter(|incident| incident.resolved_at.is_none());
-        assert_eq!(open.map(|incident| incident.cause.unwrap()).collect::<Vec<_>>(), ["certificate_days"]);
+        let open =
+            env.incidents().await.into_iter().filter(|incident| incident.resolved_at.is_none());
+        assert_eq!(
+            open.map(|incident| incident.cause.unwrap()).collect::<Vec<_>>(),
+            ["certificate_days"]
+        );
     })
     .await;
 }

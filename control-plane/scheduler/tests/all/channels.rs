@@ -18,7 +18,10 @@ async fn set_failing_for(env: &MultiRegionFixture, duration: Option<Timestamp>) 
     tx.commit().await.unwrap();
 }
 
-async fn run_and_collect(env: &mut MultiRegionFixture, holder: ProcessId) -> Vec<(String, NoticeKind)> {
+async fn run_and_collect(
+    env: &mut MultiRegionFixture,
+    holder: ProcessId,
+) -> Vec<(String, NoticeKind)> {
     channels::run_once(&env.base.shared, holder).await.unwrap();
     env.make_all_due().await;
     env.run_correlator().await;

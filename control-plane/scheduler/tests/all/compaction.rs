@@ -109,11 +109,8 @@ impl CompactionFixture {
         let mut pages = Vec::new();
         let mut cursor = None;
         loop {
-            let filter = Filter {
-                region: None,
-                outcomes,
-                due: TimestampMicros::MIN..=TimestampMicros::MAX,
-            };
+            let filter =
+                Filter { region: None, outcomes, due: TimestampMicros::MIN..=TimestampMicros::MAX };
             let query = results::search(&mut tx, organisation, self.monitor, filter, cursor, limit);
             let page = query.await.unwrap();
             pages.push(page.results);
@@ -156,7 +153,13 @@ async fn search_finds_all_failures_across_rows_and_segments() {
         let monitor = env.monitor;
         let series = series::list_for_monitor(&mut tx, organisation, monitor, None).await.unwrap();
         let old_range = TimestampMicros::MIN..=env.now - DAY;
-        let checks = results::load_range(&mut tx, &series[0], old_range.clone(), Direction::OldestFirst, 999);
+        let checks = results::load_range(
+            &mut tx,
+            &series[0],
+            old_range.clone(),
+            Direction::OldestFirst,
+            999,
+        );
         for checks in checks
             .await
             .unwrap()
@@ -167,7 +170,9 @@ async fn search_finds_all_failures_across_rows_and_segments() {
             let packed = PackedDay::new(checks[0].sort_key().0.div_euclid(DAY), &day);
             segments::upsert(&mut tx, series[0].id, packed).await.unwrap();
         }
-        tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old_range.end()]).await.unwrap();
+        tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old_range.end()])
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
 
         let pages = env.failure_pages(3).await;
@@ -232,11 +237,7 @@ async fn compaction_deletes_results_past_retention() {
         let mut tx = env.fixture.shared.store.read().await.unwrap();
         let rows = tx.fetch_all("SELECT day FROM summaries ORDER BY day", params![]).await.unwrap();
         let oldest_day: i64 = rows[0].get("day").unwrap();
-        assert_eq!(
-            oldest_day,
-            (env.now - 91 * DAY).div_euclid(DAY),
-            "uptime is kept longer"
-        );
+        assert_eq!(oldest_day, (env.now - 91 * DAY).div_euclid(DAY), "uptime is kept longer");
     })
     .await;
 }

@@ -32,7 +32,10 @@ async fn unrelated_incidents_notify_separately() {
         env.set_failing_regions(&[second], &[0, 1]).await;
         env.run_correlator().await;
         env.run_correlator().await;
-        assert_eq!(channels_and_kinds(&env.outbox().await), [("payments", Opened), ("hook", Opened)]);
+        assert_eq!(
+            channels_and_kinds(&env.outbox().await),
+            [("payments", Opened), ("hook", Opened)]
+        );
         let incident = env.incident_for("one").await;
         assert!(incident.paged && incident.group_id.is_none());
         let notice = &env.outbox().await[0].1;
@@ -121,8 +124,7 @@ async fn group_notifies_each_channel_and_resolves_once() {
         env.run_correlator().await;
 
         let outbox = env.outbox().await;
-        let mut channels: Vec<&str> =
-            outbox.iter().map(|(channel, _)| channel.as_str()).collect();
+        let mut channels: Vec<&str> = outbox.iter().map(|(channel, _)| channel.as_str()).collect();
         channels.sort_unstable();
         assert_eq!(channels, ["hook", "shop"]);
         let group = outbox[0].1.group.clone().unwrap();
@@ -188,7 +190,8 @@ async fn notification_evidence_reproduces_plan() {
         let input: paging::Input = serde_json::from_value(evidence["input"].clone()).unwrap();
         assert_eq!(input.candidates.len(), 2, "the third shares nothing");
         let original: Plan = serde_json::from_value(evidence["plan"].clone()).unwrap();
-        let replayed = paging::plan(&input, Timestamp::from_millis(evidence["now"].as_i64().unwrap()));
+        let replayed =
+            paging::plan(&input, Timestamp::from_millis(evidence["now"].as_i64().unwrap()));
         assert_eq!(replayed.for_incident(lead.id), original);
     })
     .await;
@@ -209,7 +212,10 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
         assert_eq!(channels_and_kinds(&outbox), [("hook", Opened)]);
         assert_eq!(outbox[0].1.subject.name, "gateway");
         let child_incident = env.incident_for("child").await;
-        assert!(!child_incident.paged && child_incident.group_id.is_some(), "listed with its parent");
+        assert!(
+            !child_incident.paged && child_incident.group_id.is_some(),
+            "listed with its parent"
+        );
         let reasons = || async {
             let timeline = env.timeline(child_incident.id).await;
             let suppressions = timeline.into_iter().filter(|(kind, ..)| kind == "held");
@@ -351,9 +357,14 @@ async fn correlator_without_lease_writes_nothing() {
         let mut tx = env.begin().await;
         let organisation = env.organisation();
         let other_holder = clock::new_id();
-        let lease =
-            leases::acquire(&mut tx, organisation, "correlator", other_holder, TimeDelta::from_secs(30))
-                .await;
+        let lease = leases::acquire(
+            &mut tx,
+            organisation,
+            "correlator",
+            other_holder,
+            TimeDelta::from_secs(30),
+        )
+        .await;
         let lease = lease.unwrap().unwrap();
         tx.commit().await.unwrap();
         env.run_correlator().await;
@@ -442,7 +453,10 @@ async fn shared_upstream_with_2800_monitors_notifies_once() {
         let seconds = env.base.shared.metrics.correlator_duration_seconds.get_sample_sum();
         eprintln!("2,800 incidents of one cause were judged in {seconds:.2} s");
         assert!(
-            env.incidents().await.iter().all(|incident| incident.paged && incident.group_id == Some(group.id))
+            env.incidents()
+                .await
+                .iter()
+                .all(|incident| incident.paged && incident.group_id == Some(group.id))
         );
     })
     .await;

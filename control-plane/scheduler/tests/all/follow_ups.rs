@@ -90,9 +90,11 @@ async fn backtest_counts_escalated_outage_once() {
         let mut tx = api.env.begin().await;
         let organisation_id = api.env.organisation();
         let until = tx.now().await.unwrap();
-        let span = MonitorSpan { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
+        let span =
+            MonitorSpan { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
         let [outage] = history::load_outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
-        let pages: Vec<_> = outage.notifications.iter().map(|page| (page.kind, page.regions.len())).collect();
+        let pages: Vec<_> =
+            outage.notifications.iter().map(|page| (page.kind, page.regions.len())).collect();
         assert_eq!(pages, [(NoticeKind::Opened, 3), (NoticeKind::Resolved, 0)]);
     })
     .await;
@@ -117,7 +119,11 @@ async fn silence_pauses_escalation_and_acknowledgement_stops_it() {
         tx.commit().await.unwrap();
 
         assert_eq!(api.sent_after(29 * MINUTE).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(6 * MINUTE).await, NO_NOTIFICATIONS, "9 minutes outside the silence");
+        assert_eq!(
+            api.sent_after(6 * MINUTE).await,
+            NO_NOTIFICATIONS,
+            "9 minutes outside the silence"
+        );
         assert_eq!(api.sent_after(2 * MINUTE).await, ["lead opened shop"]);
         api.acknowledge(api.env.incident_for("shop").await.id).await;
         assert_eq!(api.sent_after(600 * MINUTE).await, NO_NOTIFICATIONS);
@@ -163,18 +169,16 @@ async fn scheduled_route_notifies_only_during_active_hours() {
         for name in ["later", "present"] {
             api.env.create_channel(name, false).await;
         }
-        api
-            .post("routes", json!({ "name": "later", "channels": ["later"], "hours": hours(3, 4) }))
+        api.post("routes", json!({ "name": "later", "channels": ["later"], "hours": hours(3, 4) }))
             .await;
         api.add_failing_monitor("shop", json!({})).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
 
-        api
-            .post(
-                "routes",
-                json!({ "name": "present", "channels": ["present"], "hours": hours(0, 2) }),
-            )
-            .await;
+        api.post(
+            "routes",
+            json!({ "name": "present", "channels": ["present"], "hours": hours(0, 2) }),
+        )
+        .await;
         assert_eq!(api.sent_after(120 * MINUTE).await, ["present opened shop"]);
     })
     .await;
@@ -193,7 +197,11 @@ async fn channel_is_notified_when_own_group_members_recover() {
         );
 
         api.env.set_failing_regions(&[search], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS, "the others may recover too");
+        assert_eq!(
+            api.sent_after(TimeDelta::ZERO).await,
+            NO_NOTIFICATIONS,
+            "the others may recover too"
+        );
         assert_eq!(api.sent_after(2 * MINUTE).await, ["search resolved search"]);
         api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
@@ -208,8 +216,7 @@ async fn alertmanager_receives_group_members_as_separate_alerts() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let config = json!({ "url": "https://alerts.example.com" });
-        api
-            .post("channels", json!({ "name": "am", "kind": "alertmanager", "config": config }))
+        api.post("channels", json!({ "name": "am", "kind": "alertmanager", "config": config }))
             .await;
 
         let shop = api.add_failing_monitor("shop", json!({ "labels": { "team": "a" } })).await;

@@ -89,9 +89,9 @@ async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
         let mut ingest_tx = env.begin().await;
         env.set_failing_regions_in_tx(&mut ingest_tx, &edge[edge.len() - 1..], &[]).await;
         let shared = env.base.shared.clone();
-        let mut state =
-            std::mem::replace(&mut env.correlator, Correlator::new(ProcessId::nil()));
-        let correlator_task = tokio::spawn(async move { correlator::run_once(&shared, &mut state).await });
+        let mut state = std::mem::replace(&mut env.correlator, Correlator::new(ProcessId::nil()));
+        let correlator_task =
+            tokio::spawn(async move { correlator::run_once(&shared, &mut state).await });
         env.wait_for_blocked_session().await;
         if ingest_tx.dialect() == Dialect::Postgres {
             assert_eq!(env.sent_since(1).await, ["hook opened other-0"]);
@@ -101,7 +101,10 @@ async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
 
         let incidents = env.incidents().await;
         let open = incidents.iter().filter(|incident| incident.resolved_at.is_none());
-        assert_eq!(open.filter(|incident| incident.group_id.is_some() && incident.paged).count(), edge.len() - 1);
+        assert_eq!(
+            open.filter(|incident| incident.group_id.is_some() && incident.paged).count(),
+            edge.len() - 1
+        );
         let recovered = env.incident_for(&format!("edge-{}", edge.len() - 1)).await;
         let mut tx = env.begin().await;
         let pending = intents::list_pending(&mut tx, env.organisation(), 9).await.unwrap();
@@ -133,7 +136,10 @@ async fn silence_suppresses_all_parts_of_split_plan() {
         let mut tx = api.env.begin().await;
         let pending = intents::list_pending(&mut tx, api.env.organisation(), 999).await.unwrap();
         drop(tx);
-        assert_eq!(pending.iter().filter(|entry| entry.suppression_reason.is_some()).count(), edge.len());
+        assert_eq!(
+            pending.iter().filter(|entry| entry.suppression_reason.is_some()).count(),
+            edge.len()
+        );
         assert_eq!(api.sent_after(TimeDelta::from_mins(30)).await, ["hook opened edge-0"]);
     })
     .await;

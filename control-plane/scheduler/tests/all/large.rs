@@ -6,7 +6,7 @@ use hyperverge_control_api::limits::DASHBOARD_PAGE_SIZE;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
-use hyperverge_control_scheduler::limits::{MAX_INLINE_GROUP_MEMBERS, MAX_CONTEXT_ROWS};
+use hyperverge_control_scheduler::limits::{MAX_CONTEXT_ROWS, MAX_INLINE_GROUP_MEMBERS};
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::limits::{MAX_GROUP_UPDATE_DELAY, SAMPLING_THRESHOLD};
 use hyperverge_control_store::{agents, intents, params, samples};
@@ -17,14 +17,22 @@ use serde_json::json;
 
 pub(crate) const ALL_REGIONS: &[usize] = &[0, 1, 2];
 
-pub(crate) async fn add_monitors_on_host(env: &MultiRegionFixture, host: &str, count: i64) -> Vec<MonitorId> {
+pub(crate) async fn add_monitors_on_host(
+    env: &MultiRegionFixture,
+    host: &str,
+    count: i64,
+) -> Vec<MonitorId> {
     let mut tx = env.begin().await;
     let mut ids = Vec::new();
     for number in 0..count {
         ids.push(
-            env
-                .insert_monitor(&mut tx, &format!("{host}-{number}"), &format!("{host}.example"), json!({}))
-                .await,
+            env.insert_monitor(
+                &mut tx,
+                &format!("{host}-{number}"),
+                &format!("{host}.example"),
+                json!({}),
+            )
+            .await,
         );
     }
     tx.commit().await.unwrap();
@@ -52,7 +60,9 @@ async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
         tx.commit().await.unwrap();
 
         env.run_correlator().await;
-        assert!(env.outbox().await.iter().all(|(_, notice)| notice.subject.kind.as_str() != "monitor"));
+        assert!(
+            env.outbox().await.iter().all(|(_, notice)| notice.subject.kind.as_str() != "monitor")
+        );
         let mut tx = env.begin().await;
         let organisation = env.organisation();
         let standings = agents::list_trust_states(&mut tx, organisation).await.unwrap();
@@ -74,12 +84,17 @@ async fn old_incidents_affect_grouping_despite_many_pending_intents() {
         let old = add_monitors_on_host(&api.env, "old", 4).await;
         let edge = add_monitors_on_host(&api.env, "edge", MAX_CONTEXT_ROWS + 9).await;
         api.env.set_failing_regions(&[&old[..3], &edge[..2]].concat(), ALL_REGIONS).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened old-0", "hook opened edge-0"]);
+        assert_eq!(
+            api.sent_after(TimeDelta::ZERO).await,
+            ["hook opened old-0", "hook opened edge-0"]
+        );
         api.env.set_failing_regions(&edge[2..], ALL_REGIONS).await;
         assert!(api.sent_after(TimeDelta::ZERO).await.is_empty(), "they wait for their group");
 
-        let child =
-            api.env.create_monitor("child", "child.example", json!({ "depends_on": ["old-2"] })).await;
+        let child = api
+            .env
+            .create_monitor("child", "child.example", json!({ "depends_on": ["old-2"] }))
+            .await;
         let unrelated = api.env.create_monitor("other", "other.example", json!({})).await;
         api.env.set_failing_regions(&[child, unrelated], ALL_REGIONS).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened other"]);
@@ -163,9 +178,7 @@ async fn large_outage_escalates_on_time() {
         let mut api = ApiFixture::new(store, 1).await;
         api.env.create_channel("boss", false).await;
         let steps = json!([{ "after": "10m", "channels": ["boss"] }]);
-        api
-            .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
-            .await;
+        api.post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps })).await;
 
         let env = &mut api.env;
         let ids = [
@@ -229,7 +242,10 @@ async fn dashboard_pages_list_worst_verdicts_first() {
         let mut path = Some("board/page?limit=2".to_owned());
         while let Some(next) = path {
             let page = api.get(&next).await;
-            assert_eq!((&page["counts"], &page["regions"]), (&unpaginated["counts"], &unpaginated["regions"]));
+            assert_eq!(
+                (&page["counts"], &page["regions"]),
+                (&unpaginated["counts"], &unpaginated["regions"])
+            );
             for item in page["items"].as_array().unwrap() {
                 assert!(unpaginated["items"].as_array().unwrap().contains(item), "{item}");
                 verdicts.push(
@@ -239,7 +255,9 @@ async fn dashboard_pages_list_worst_verdicts_first() {
                         .to_owned(),
                 );
             }
-            path = page["next_cursor"].as_str().map(|cursor| format!("board/page?limit=2&cursor={cursor}"));
+            path = page["next_cursor"]
+                .as_str()
+                .map(|cursor| format!("board/page?limit=2&cursor={cursor}"));
         }
         assert_eq!(verdicts, ["down", "unknown", "unknown", "up", "up", "paused"]);
     })
@@ -277,7 +295,10 @@ async fn monitor_with_lagging_results_is_shown_as_unknown() {
 
         assert_eq!(api.get("monitors?state=up").await["items"], json!([]));
         let dashboard = api.get("board").await;
-        assert_eq!((&dashboard["counts"]["up"], dashboard["behind_seconds"].is_i64()), (&json!(0), true));
+        assert_eq!(
+            (&dashboard["counts"]["up"], dashboard["behind_seconds"].is_i64()),
+            (&json!(0), true)
+        );
     })
     .await;
 }

@@ -94,7 +94,8 @@ async fn incident_reflects_region_rename_and_further_slow_regions() {
 
         let mut tx = env.regions.begin().await;
         let organisation = env.regions.organisation();
-        let region = regions::find_by_name(&mut tx, organisation, "eu-west").await.unwrap().unwrap();
+        let region =
+            regions::find_by_name(&mut tx, organisation, "eu-west").await.unwrap().unwrap();
         regions::rename(&mut tx, organisation, &region, "dublin", env.next_check_at).await.unwrap();
         tx.commit().await.unwrap();
 

@@ -35,21 +35,36 @@ async fn agent_goes_offline_only_after_gateway_grace_period() {
         let mut cursor = Cursor::default();
         fixture.record_gateway_uptime(TimeDelta::ZERO, TimeDelta::ZERO).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await, None, "we began to listen just now");
+        assert_eq!(
+            fixture.query_string(SELECT_OFFLINE_AGENT).await,
+            None,
+            "we began to listen just now"
+        );
 
         // End the grace period by simulating a gateway that has been running for over a minute.
         fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
+        assert_eq!(
+            fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(),
+            Some(fixture.agent.as_str())
+        );
         let summary = fixture.query_string(SELECT_REGION_INCIDENT).await.unwrap();
         assert!(summary.starts_with("region eu-west is offline"), "{summary}");
-        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("up"), "its last report is fresh");
+        assert_eq!(
+            fixture.query_string(SELECT_VERDICT).await.as_deref(),
+            Some("up"),
+            "its last report is fresh"
+        );
 
         let age_results = "UPDATE agents SET complete_through = complete_through - 600000";
         fixture.execute_sql(age_results, params![]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
-        assert_eq!(fixture.query_string(SELECT_INTENT).await, None, "nobody is paged about the monitor");
+        assert_eq!(
+            fixture.query_string(SELECT_INTENT).await,
+            None,
+            "nobody is paged about the monitor"
+        );
 
         fixture.execute_sql("UPDATE agents SET last_heartbeat_at = lost_at + 1", params![]).await;
         fixture.execute_sql("UPDATE agents SET complete_through = $1", params![now]).await;
@@ -70,9 +85,14 @@ async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
         fixture.create_monitor("checkout").await;
         planner::run_once(&fixture.shared, holder).await.unwrap();
         fixture.execute_sql("UPDATE monitor_states SET verdict = 'up'", params![]).await;
-        fixture.execute_sql("UPDATE assignments SET first_slot = first_slot - 100", params![]).await;
         fixture
-            .execute_sql("UPDATE agents SET complete_through = last_heartbeat_at - 600000", params![])
+            .execute_sql("UPDATE assignments SET first_slot = first_slot - 100", params![])
+            .await;
+        fixture
+            .execute_sql(
+                "UPDATE agents SET complete_through = last_heartbeat_at - 600000",
+                params![],
+            )
             .await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         fixture.record_gateway_uptime(TimeDelta::from_secs(700), TimeDelta::ZERO).await;
@@ -86,7 +106,10 @@ async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
 
         fixture.execute_sql("UPDATE leases SET held_until = held_until - 61000", params![]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
+        assert_eq!(
+            fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(),
+            Some(fixture.agent.as_str())
+        );
     })
     .await;
 }
@@ -102,7 +125,11 @@ async fn agents_are_not_marked_offline_while_gateways_are_down() {
         let mut is_marked_offline = async |case: &str| {
             run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
             let region_incident = fixture.query_string(SELECT_REGION_INCIDENT).await;
-            assert_eq!(region_incident.is_some(), fixture.query_string(SELECT_OFFLINE_AGENT).await.is_some(), "{case}");
+            assert_eq!(
+                region_incident.is_some(),
+                fixture.query_string(SELECT_OFFLINE_AGENT).await.is_some(),
+                "{case}"
+            );
             region_incident.is_some()
         };
 
@@ -134,8 +161,18 @@ async fn run_renews_expired_lease_unless_taken_over() {
         tx.commit().await.unwrap();
         let organisation_ids = vec![fixture.organisation];
         let mut cursor = Cursor::default();
-        check_organisations(&fixture.shared, expired.clone(), organisation_ids.clone(), &mut cursor).await.unwrap();
-        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
+        check_organisations(
+            &fixture.shared,
+            expired.clone(),
+            organisation_ids.clone(),
+            &mut cursor,
+        )
+        .await
+        .unwrap();
+        assert_eq!(
+            fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(),
+            Some(fixture.agent.as_str())
+        );
 
         // The run must stop if another process has taken the lease in the meantime.
         fixture.age_heartbeat(TimeDelta::from_secs(-65)).await;
@@ -147,7 +184,10 @@ async fn run_renews_expired_lease_unless_taken_over() {
         assert!(other_lease.unwrap().is_some());
         tx.commit().await.unwrap();
         check_organisations(&fixture.shared, expired, organisation_ids, &mut cursor).await.unwrap();
-        assert!(fixture.query_string(SELECT_OFFLINE_AGENT).await.is_some(), "it is the other's to find it");
+        assert!(
+            fixture.query_string(SELECT_OFFLINE_AGENT).await.is_some(),
+            "it is the other's to find it"
+        );
     })
     .await;
 }
@@ -197,14 +237,23 @@ async fn region_is_offline_when_only_agent_is_quarantined() {
 
         for _ in 0..2 {
             run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-            let summary = fixture.query_string(SELECT_REGION_INCIDENT).await.expect("it stays open");
+            let summary =
+                fixture.query_string(SELECT_REGION_INCIDENT).await.expect("it stays open");
             assert!(summary.starts_with("region eu-west is offline"), "{summary}");
-            assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await, None, "an agent that is barred is not lost too");
+            assert_eq!(
+                fixture.query_string(SELECT_OFFLINE_AGENT).await,
+                None,
+                "an agent that is barred is not lost too"
+            );
         }
 
         fixture.execute_sql("UPDATE agents SET state = 'revoked'", params![]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.query_string(SELECT_REGION_INCIDENT).await, None, "nobody is left to wait for");
+        assert_eq!(
+            fixture.query_string(SELECT_REGION_INCIDENT).await,
+            None,
+            "nobody is left to wait for"
+        );
     })
     .await;
 }
@@ -232,7 +281,11 @@ async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
             "UPDATE heartbeats SET watched_since = watched_since - $1, look_at = look_at - $1";
         fixture.execute_sql(backdate, params![64 * 60_000]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"), "it has a grace");
+        assert_eq!(
+            fixture.query_string(SELECT_VERDICT).await.as_deref(),
+            Some("unknown"),
+            "it has a grace"
+        );
 
         fixture.execute_sql(backdate, params![2 * 60_000]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();

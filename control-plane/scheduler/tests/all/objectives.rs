@@ -2,8 +2,8 @@
 
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::latency_fixture::{LatencyFixture, CHECK_INTERVAL};
 use hyperverge_test_fixtures::editor::{HOUR, timestamp_json};
+use hyperverge_test_fixtures::latency_fixture::{CHECK_INTERVAL, LatencyFixture};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
@@ -92,13 +92,12 @@ async fn daily_slow_time_includes_late_results_and_survives_deletion() {
         let mut env = LatencyFixture::new(store).await;
         let midnight = env.now().await.floor(24 * HOUR) - TimeDelta::from_days(5);
         env.set_verdicts(0, &[(midnight - HOUR, "up")]).await;
-        env
-            .request(
-                "POST objectives",
-                json!({ "name": "shop", "monitors": ["cart"], "target": 99, "latency": "1s" }),
-                201,
-            )
-            .await;
+        env.request(
+            "POST objectives",
+            json!({ "name": "shop", "monitors": ["cart"], "target": 99, "latency": "1s" }),
+            201,
+        )
+        .await;
 
         env.next_check_at = midnight - CHECK_INTERVAL;
         for bad_seconds in [40.0, 80.0] {
@@ -119,13 +118,12 @@ async fn daily_slow_time_includes_late_results_and_survives_deletion() {
 async fn notified_outage_does_not_trigger_burn_alert() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
-        env
-            .request(
-                "POST objectives",
-                json!({ "name": "shop", "monitors": ["cart"], "target": 99.9 }),
-                201,
-            )
-            .await;
+        env.request(
+            "POST objectives",
+            json!({ "name": "shop", "monitors": ["cart"], "target": 99.9 }),
+            201,
+        )
+        .await;
 
         env.regions.set_failing_regions(&env.monitors[..1], &[0, 1, 2]).await;
         env.regions.deliver_and_advance(HOUR).await;
@@ -192,8 +190,13 @@ async fn label_correction_applies_only_while_monitor_had_label() {
         let mut env = LatencyFixture::new(store).await;
         let now = env.now().await;
         let hours_ago = |hours: i64| now - hours * HOUR;
-        let outages =
-            [(hours_ago(9), "up"), (hours_ago(8), "down"), (hours_ago(7), "up"), (hours_ago(4), "down"), (hours_ago(2), "up")];
+        let outages = [
+            (hours_ago(9), "up"),
+            (hours_ago(8), "down"),
+            (hours_ago(7), "up"),
+            (hours_ago(4), "down"),
+            (hours_ago(2), "up"),
+        ];
         env.set_verdicts(0, &outages).await;
         env.request("PATCH monitors/cart", json!({ "labels": { "rack": "b" } }), 200).await;
         let backdate_revision = "UPDATE monitor_revisions SET created_at = $1 WHERE revision = 2";
@@ -202,13 +205,12 @@ async fn label_correction_applies_only_while_monitor_had_label() {
         let correction = json!({ "kind": "exclude", "labels": { "rack": "b" }, "reason": "firewall",
             "starts_at": timestamp_json(hours_ago(9)), "ends_at": timestamp_json(hours_ago(1)) });
         env.request("POST corrections", correction, 201).await;
-        env
-            .request(
-                "POST objectives",
-                json!({ "name": "shop", "monitors": ["cart"], "target": 99 }),
-                201,
-            )
-            .await;
+        env.request(
+            "POST objectives",
+            json!({ "name": "shop", "monitors": ["cart"], "target": 99 }),
+            201,
+        )
+        .await;
         assert_eq!(evaluate_budget(&mut env).await["bad_seconds"], 3_600.0);
     })
     .await;

@@ -23,7 +23,9 @@ async fn revisions_and_verdicts_covering_retained_period_are_kept() {
         let organisation = fixture.organisation;
         let keys = &fixture.shared.keys;
         let days_ago = |days| clock::wall() - days * DAY;
-        for (name, deleted_days_ago) in [("present", None), ("recent", Some(399)), ("old", Some(401))] {
+        for (name, deleted_days_ago) in
+            [("present", None), ("recent", Some(399)), ("old", Some(401))]
+        {
             let id = fixture.create_monitor(name).await;
             let mut tx = store.begin().await.unwrap();
             let mut monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();

@@ -58,7 +58,10 @@ async fn unacknowledging_group_resumes_forecast_escalation() {
         }
         assert_eq!(api.next_follow_up(lead, "escalation").await, Some((0, json!(["lead"]))));
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["lead opened second"]);
-        assert_eq!(api.next_follow_up(lead, "escalation").await, Some((8, json!(["boss", "lead"]))));
+        assert_eq!(
+            api.next_follow_up(lead, "escalation").await,
+            Some((8, json!(["boss", "lead"])))
+        );
         assert_eq!(api.sent_after(7 * MINUTE).await, NO_NOTIFICATIONS);
         assert_eq!(api.sent_after(MINUTE).await, ["lead reminder second", "boss opened second"]);
         assert_eq!(api.next_follow_up(lead, "escalation").await, None);
@@ -115,8 +118,14 @@ async fn incident_silence_pauses_only_own_escalation() {
             let now = tx.now().await.unwrap();
             let failing =
                 |_: Option<&_>| Failure::warning("test", "fails".into(), now, "so").into();
-            let opened =
-                incidents::apply_condition(&mut tx, organisation, &subject, failing, json!({}), now);
+            let opened = incidents::apply_condition(
+                &mut tx,
+                organisation,
+                &subject,
+                failing,
+                json!({}),
+                now,
+            );
             ids.extend(opened.await.unwrap().1);
         }
         tx.commit().await.unwrap();
@@ -147,7 +156,10 @@ async fn silencing_lead_incident_covers_whole_group() {
         assert_eq!(api.get("silences").await["items"][0]["matchers"]["monitors"][0], "first");
         let dashboard = api.get("board").await;
         let silenced_until = |index: usize| dashboard["items"][index]["held_until"].as_str();
-        assert!(silenced_until(0).is_some() && silenced_until(0) == silenced_until(1), "{dashboard}");
+        assert!(
+            silenced_until(0).is_some() && silenced_until(0) == silenced_until(1),
+            "{dashboard}"
+        );
         assert_eq!(api.sent_after(39 * MINUTE).await, NO_NOTIFICATIONS);
         assert_eq!(api.sent_after(2 * MINUTE).await, ["lead opened first"]);
     })
@@ -173,8 +185,8 @@ async fn manually_resolving_flapping_incident_requires_recovery() {
 
         api.env.set_failing_regions(&[shop], &[]).await;
         let resolves_at = api.get(&path).await["flapping"]["resolves_at"].clone();
-        let up_at =
-            Timestamp::from(resolves_at.as_str().unwrap().parse::<ApiTimestamp>().unwrap()) - 10 * MINUTE;
+        let up_at = Timestamp::from(resolves_at.as_str().unwrap().parse::<ApiTimestamp>().unwrap())
+            - 10 * MINUTE;
         api.flush_notifications().await;
         let mut tx = api.env.begin().await;
         tx.execute("UPDATE agents SET complete_through = 0", Vec::new()).await.unwrap();
@@ -189,7 +201,13 @@ async fn manually_resolving_flapping_incident_requires_recovery() {
             (&resolved["end"]["kind"], &resolved["flapping"]),
             (&json!("recovered"), &Value::Null)
         );
-        assert!(api.env.incident_for("shop").await.recovered_at.is_some_and(|recovered_at| recovered_at <= up_at));
+        assert!(
+            api.env
+                .incident_for("shop")
+                .await
+                .recovered_at
+                .is_some_and(|recovered_at| recovered_at <= up_at)
+        );
         api.env.make_all_due().await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
 

@@ -36,8 +36,9 @@ async fn assigned_revisions(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     let set = assignments::load_set_if_newer(&mut tx, keys, organisation, &fixture.agent, 0).await;
     let parts = set.unwrap().unwrap().parts;
     let parts = parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
-    let to_entry =
-        |assignment: wire::Assignment| (MonitorId::from_slice(&assignment.monitor_id).unwrap(), assignment.revision);
+    let to_entry = |assignment: wire::Assignment| {
+        (MonitorId::from_slice(&assignment.monitor_id).unwrap(), assignment.revision)
+    };
     parts.flat_map(|part| part.assignments).map(to_entry).collect()
 }
 
@@ -63,7 +64,8 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
 
         // Corrupt all other specifications, so that their monitors become unassigned if the planner
         // reads them.
-        let corrupt_others = "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
+        let corrupt_others =
+            "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
         execute(&fixture, corrupt_others).await;
 
         let mut expected: BTreeMap<MonitorId, u64> = ids.iter().map(|id| (*id, 1)).collect();
@@ -109,7 +111,11 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
             assert_eq!(assigned_revisions(&fixture).await, expected, "{change}");
             before = after;
         }
-        assert_eq!(planner.plan_pending(&fixture.shared).await.unwrap(), 0, "nothing is left to do");
+        assert_eq!(
+            planner.plan_pending(&fixture.shared).await.unwrap(),
+            0,
+            "nothing is left to do"
+        );
     })
     .await;
 }
@@ -140,7 +146,10 @@ async fn revision_secrets_are_deleted_once_unassigned() {
         tx.commit().await.unwrap();
         assert_eq!(revisions_with_secrets().await, [1, 2], "the agent still has the first");
         planner.plan_pending(&fixture.shared).await.unwrap();
-        assert_eq!((revisions_with_secrets().await, assigned_revisions(&fixture).await[&id]), (vec![2], 2));
+        assert_eq!(
+            (revisions_with_secrets().await, assigned_revisions(&fixture).await[&id]),
+            (vec![2], 2)
+        );
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();

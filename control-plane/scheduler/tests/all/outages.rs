@@ -16,7 +16,11 @@ async fn report_degraded(env: &mut MultiRegionFixture, monitors: &[MonitorId]) {
     env.run_correlator().await;
 }
 
-async fn report_and_correlate(env: &mut MultiRegionFixture, monitor: MonitorId, failing_regions: &[usize]) {
+async fn report_and_correlate(
+    env: &mut MultiRegionFixture,
+    monitor: MonitorId,
+    failing_regions: &[usize],
+) {
     env.set_failing_regions(&[monitor], failing_regions).await;
     env.run_correlator().await;
 }
@@ -34,8 +38,10 @@ async fn outage_during_warning_gets_separate_incident() {
         report_degraded(&mut env, &[shop]).await;
         report_and_correlate(&mut env, shop, &[]).await;
         let outbox = env.outbox().await;
-        let sent: Vec<_> =
-            outbox.iter().map(|(_, notice)| (notice.kind, notice.incident_id, &*notice.severity)).collect();
+        let sent: Vec<_> = outbox
+            .iter()
+            .map(|(_, notice)| (notice.kind, notice.incident_id, &*notice.severity))
+            .collect();
         let expected = [
             (NoticeKind::Opened, warning.id, "warning"),
             (NoticeKind::Opened, outage.id, "critical"),
@@ -58,7 +64,10 @@ async fn full_recovery_resolves_outage_and_warning() {
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
         report_and_correlate(&mut env, shop, &[]).await;
         let incidents = env.incidents().await;
-        assert!(incidents.iter().all(|incident| incident.resolved_at.is_some() && !incident.flaps), "{incidents:?}");
+        assert!(
+            incidents.iter().all(|incident| incident.resolved_at.is_some() && !incident.flaps),
+            "{incidents:?}"
+        );
         assert_eq!(env.sent_since(2).await, ["hook resolved shop", "hook resolved shop"]);
     })
     .await;
@@ -141,7 +150,11 @@ async fn outages_shorter_than_notify_after_do_not_cause_flapping() {
             report_and_correlate(&mut env, shop, &[]).await;
             assert!(env.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
         }
-        assert_eq!(env.sent_since(0).await, ["hook opened shop", "hook resolved shop"], "the warning");
+        assert_eq!(
+            env.sent_since(0).await,
+            ["hook opened shop", "hook resolved shop"],
+            "the warning"
+        );
     })
     .await;
 }

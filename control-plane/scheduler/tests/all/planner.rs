@@ -21,10 +21,16 @@ use sha2::{Digest, Sha256};
 
 async fn latest_set(fixture: &Fixture) -> StoredSet {
     let mut tx = fixture.shared.store.read().await.unwrap();
-    assignments::load_set_if_newer(&mut tx, &fixture.shared.keys, fixture.organisation, &fixture.agent, 0)
-        .await
-        .unwrap()
-        .unwrap()
+    assignments::load_set_if_newer(
+        &mut tx,
+        &fixture.shared.keys,
+        fixture.organisation,
+        &fixture.agent,
+        0,
+    )
+    .await
+    .unwrap()
+    .unwrap()
 }
 
 /// Verifies and decodes a set as an agent would, checking the signature and then the part hashes.
@@ -114,7 +120,8 @@ async fn successor_ignores_state_of_distrusted_agent() {
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
-        let region = assignments::list_active_regions(&mut tx, fixture.organisation).await.unwrap()[0].id;
+        let region =
+            assignments::list_active_regions(&mut tx, fixture.organisation).await.unwrap()[0].id;
         let down = StateRow {
             revision: 1,
             state: RegionState::Down,
@@ -146,16 +153,19 @@ async fn successor_ignores_state_of_distrusted_agent() {
         };
         agents::enroll(&mut tx, &successor, now).await.unwrap();
 
-        let mark_online = "UPDATE agents SET last_heartbeat_at = $1, capabilities = '[\"probe:http\"]'";
+        let mark_online =
+            "UPDATE agents SET last_heartbeat_at = $1, capabilities = '[\"probe:http\"]'";
         tx.execute(mark_online, params![now]).await.unwrap();
-        let mark_distrusted = "UPDATE agents SET discredited_at = $1, lost_at = $1, complete_through = $1
+        let mark_distrusted =
+            "UPDATE agents SET discredited_at = $1, lost_at = $1, complete_through = $1
             WHERE host_name = 'probe-1'";
         tx.execute(mark_distrusted, params![now]).await.unwrap();
         tx.commit().await.unwrap();
 
         planner::run_once(&fixture.shared, holder).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        let loaded = states::load_monitors(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
+        let loaded =
+            states::load_monitors(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
         let vote = loaded.regions.into_iter().next().unwrap();
         assert_eq!(vote.assignment.unwrap().predecessor_complete_through, None);
         assert_eq!(vote.row.unwrap().state, RegionState::Unknown);
@@ -173,7 +183,8 @@ async fn monitor_is_unassigned_until_agent_supports_its_kind() {
         let is_assigned = async || {
             planner::run_once(&fixture.shared, holder).await.unwrap();
             let mut tx = fixture.shared.store.read().await.unwrap();
-            let loaded = states::load_monitors(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
+            let loaded =
+                states::load_monitors(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
             loaded.iter().flat_map(|monitor| &monitor.regions).any(|vote| vote.assignment.is_some())
         };
         assert!(!is_assigned().await);
@@ -253,7 +264,11 @@ async fn monitor_without_eligible_agents_becomes_unknown() {
             let unassigned = monitor_state(&fixture, monitor).await;
             assert_eq!(unassigned.verdict, Verdict::Unknown, "{state:?}");
             planner::run_once(&fixture.shared, holder).await.unwrap();
-            assert_eq!(monitor_state(&fixture, monitor).await, unassigned, "and nothing more is done");
+            assert_eq!(
+                monitor_state(&fixture, monitor).await,
+                unassigned,
+                "and nothing more is done"
+            );
 
             let mut tx = fixture.shared.store.begin().await.unwrap();
             let enrolled = AgentState::Enrolled;

@@ -22,7 +22,8 @@ async fn setup(store: Store) -> MultiRegionFixture {
 /// Creates a fixture that routes local incidents to the `near` channel.
 async fn setup_with_local_route(store: Store) -> MultiRegionFixture {
     let env = MultiRegionFixture::new(store, 3).await;
-    env.create_route("near", RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() }).await;
+    env.create_route("near", RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() })
+        .await;
     env
 }
 
@@ -42,7 +43,10 @@ async fn sent_notices(env: &MultiRegionFixture, skip: usize) -> Vec<SentNotice> 
 }
 
 fn notices(entries: &[(&str, NoticeKind, &str)]) -> Vec<SentNotice> {
-    entries.iter().map(|(channel, kind, names)| ((*channel).to_owned(), *kind, (*names).to_owned())).collect()
+    entries
+        .iter()
+        .map(|(channel, kind, names)| ((*channel).to_owned(), *kind, (*names).to_owned()))
+        .collect()
 }
 
 async fn run_until_settled(env: &mut MultiRegionFixture) {
@@ -66,7 +70,10 @@ async fn outage_starting_in_one_region_alerts_and_resolves_once() {
         env.set_failing_regions(&[first, second], &[0]).await;
         run_until_settled(&mut env).await;
         let low_priority = all_groups(&env).await;
-        assert_eq!((low_priority.len(), low_priority[0].quiet, low_priority[0].paged), (1, true, false));
+        assert_eq!(
+            (low_priority.len(), low_priority[0].quiet, low_priority[0].paged),
+            (1, true, false)
+        );
 
         env.set_failing_regions(&[first, second], &[0, 1]).await;
         run_until_settled(&mut env).await;
@@ -183,7 +190,9 @@ async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
         env.set_failing_regions(&[third_monitor], &[2]).await;
         run_until_settled(&mut env).await;
         let low_priority = env.incident_for("three").await;
-        assert!(low_priority.stays_warning && !low_priority.paged && low_priority.group_id.is_none());
+        assert!(
+            low_priority.stays_warning && !low_priority.paged && low_priority.group_id.is_none()
+        );
         let initial_notices = [("hook", Opened, "one+two"), ("near", Opened, "three")];
         assert_eq!(sent_notices(&env, 0).await, notices(&initial_notices));
 
@@ -197,8 +206,14 @@ async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
         env.set_failing_regions(&[first_monitor, second_monitor, third_monitor], &[]).await;
         run_until_settled(&mut env).await;
         let resolutions = sent_notices(&env, 3).await;
-        let count_for = |channel: &str| resolutions.iter().filter(|(recipient, ..)| recipient == channel).count();
-        assert_eq!((count_for("hook"), count_for("shop"), count_for("near")), (1, 1, 1), "{resolutions:?}");
+        let count_for = |channel: &str| {
+            resolutions.iter().filter(|(recipient, ..)| recipient == channel).count()
+        };
+        assert_eq!(
+            (count_for("hook"), count_for("shop"), count_for("near")),
+            (1, 1, 1),
+            "{resolutions:?}"
+        );
     })
     .await;
 }
@@ -213,10 +228,10 @@ async fn check_lead_alerting_alone(store: Store, member_recovers_first: bool) {
     run_until_settled(&mut env).await;
     let lead = all_groups(&env).await[0].lead_incident_id;
     let [(lead, name), (member, _)] = if env.incident_for("one").await.id == lead {
-[(first, "one"), (second, "two")]
-} else {
-[(second, "two"), (first, "one")]
-};
+        [(first, "one"), (second, "two")]
+    } else {
+        [(second, "two"), (first, "one")]
+    };
 
     if member_recovers_first {
         env.set_failing_regions(&[member], &[]).await;

@@ -119,7 +119,9 @@ async fn recovered_flapping_member_is_not_reported_as_down() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let cart = api.add_failing_monitor("cart", json!({})).await;
-        let shop = api.add_failing_monitor("shop", json!({ "policy": { "flap": { "changes": 2 } } })).await;
+        let shop = api
+            .add_failing_monitor("shop", json!({ "policy": { "flap": { "changes": 2 } } }))
+            .await;
         api.sent_after(TimeDelta::ZERO).await;
 
         api.env.set_failing_regions(&[shop], &[0]).await;
@@ -222,7 +224,10 @@ async fn parent_resolution_omits_children_still_failing() {
         api.env.set_failing_regions(&[db], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved db"]);
         let resolution = api.last_message().await;
-        assert!(resolution.members.is_empty() && resolution.lead.starts_with("db is up again"), "{resolution:?}");
+        assert!(
+            resolution.members.is_empty() && resolution.lead.starts_with("db is up again"),
+            "{resolution:?}"
+        );
 
         api.env.advance_time(TimeDelta::from_secs(10)).await;
         api.env.set_failing_regions(&[shop], ALL_REGIONS).await;
@@ -264,10 +269,11 @@ async fn legacy_alerts_are_not_resent_and_keep_their_key() {
         let mut api = ApiFixture::new(store, 3).await;
         api.env.create_channel("boss", false).await;
         let steps = json!([{ "after": "10m", "channels": ["boss"] }]);
-        api
-            .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
-            .await;
-        let ids = [api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await];
+        api.post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps })).await;
+        let ids = [
+            api.add_failing_monitor("a", json!({})).await,
+            api.add_failing_monitor("b", json!({})).await,
+        ];
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
         for sql in [
@@ -336,8 +342,10 @@ async fn reminder_after_downtime_waits_for_new_failure() {
 async fn delayed_group_delivery_stays_open_while_any_member_fails() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let members =
-            [api.add_failing_monitor("cart", json!({})).await, api.add_failing_monitor("login", json!({})).await];
+        let members = [
+            api.add_failing_monitor("cart", json!({})).await,
+            api.add_failing_monitor("login", json!({})).await,
+        ];
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened cart"]);
 
         for (member, expected_state) in members.into_iter().zip(["open", "resolved"]) {

@@ -72,13 +72,20 @@ impl ApiFixture {
             let pages = &outages[0].notifications;
             let kinds: Vec<NoticeKind> = pages.iter().map(|page| page.kind).collect();
             assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
-            assert!(outages[0].first_notified_at().is_some_and(|paged_at| paged_at >= outages[0].opened_at));
+            assert!(
+                outages[0]
+                    .first_notified_at()
+                    .is_some_and(|paged_at| paged_at >= outages[0].opened_at)
+            );
             assert_eq!(pages[0].regions, ["eu-west"]);
         }
     }
 
     /// Asserts that both the incident and the monitor explanations describe the monitors' group.
-    async fn assert_group_is_explained(&self, [lead_monitor, second_monitor, late_monitor]: [MonitorId; 3]) {
+    async fn assert_group_is_explained(
+        &self,
+        [lead_monitor, second_monitor, late_monitor]: [MonitorId; 3],
+    ) {
         let incident_id = async |name: &str| self.env.incident_for(name).await.id;
         let lead = incident_id("one").await;
         let late = incident_id("three").await;
@@ -93,14 +100,21 @@ impl ApiFixture {
         assert_eq!(names, ["one", "two", "three"]);
         assert_eq!(group["members"][0]["id"], json!(lead));
         let notified_text = group["told"].as_str().unwrap();
-        assert!(notified_text.starts_with("notified with one; its end is reported"), "{notified_text}");
+        assert!(
+            notified_text.starts_with("notified with one; its end is reported"),
+            "{notified_text}"
+        );
 
         // The member's failure and recovery were both notified through the lead incident.
         let deliveries = explanation["deliveries"].as_array().unwrap();
-        assert!(deliveries.iter().all(|delivery| delivery["through"] == json!(lead)), "{deliveries:?}");
+        assert!(
+            deliveries.iter().all(|delivery| delivery["through"] == json!(lead)),
+            "{deliveries:?}"
+        );
         let channels_for = |kind: &str| {
             let matching = deliveries.iter().filter(|delivery| delivery["kind"] == kind);
-            let mut channels: Vec<_> = matching.map(|delivery| delivery["channel"].as_str().unwrap()).collect();
+            let mut channels: Vec<_> =
+                matching.map(|delivery| delivery["channel"].as_str().unwrap()).collect();
             channels.sort_unstable();
             channels
         };
@@ -111,7 +125,11 @@ impl ApiFixture {
         let lead_explanation = self.explain(lead).await;
         assert_eq!(lead_explanation["group"]["role"], "lead");
         assert!(
-            lead_explanation["deliveries"].as_array().unwrap().iter().all(|delivery| delivery["through"].is_null())
+            lead_explanation["deliveries"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .all(|delivery| delivery["through"].is_null())
         );
 
         self.assert_history_has_notifications([second_monitor, late_monitor]).await;
@@ -120,7 +138,8 @@ impl ApiFixture {
             let at = self::json_timestamp(at);
             self.get(&format!("monitors/{monitor}/explain?at={}", at.as_str().unwrap())).await
         };
-        let during_outage = explain_at(second_monitor, resolved_at - TimeDelta::from_millis(1)).await;
+        let during_outage =
+            explain_at(second_monitor, resolved_at - TimeDelta::from_millis(1)).await;
         assert_eq!(during_outage["group"]["lead"]["name"], "one");
         let outage_summary = during_outage["summary"].as_str().unwrap();
         assert!(outage_summary.contains("with one, which leads its group"), "{outage_summary}");
@@ -138,7 +157,8 @@ impl ApiFixture {
         tx.execute(sql, params![second_monitor.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
         assert_eq!(
-            explain_at(second_monitor, resolved_at - TimeDelta::from_millis(1)).await["group"]["lead"]["name"],
+            explain_at(second_monitor, resolved_at - TimeDelta::from_millis(1)).await["group"]["lead"]
+                ["name"],
             "one"
         );
     }
@@ -176,7 +196,10 @@ impl ApiFixture {
 
 #[track_caller]
 fn assert_any_contains(lines: &[String], expected: &str) {
-    assert!(lines.iter().any(|line| line.contains(expected)), "{expected:?} is not said: {lines:#?}");
+    assert!(
+        lines.iter().any(|line| line.contains(expected)),
+        "{expected:?} is not said: {lines:#?}"
+    );
 }
 
 pub(crate) fn json_timestamp(ms: Timestamp) -> Value {
@@ -224,9 +247,18 @@ async fn individual_withdrawn_and_unrouted_notifications_are_reproducible() {
         assert_any_contains(&decisions, "alone paged: Queued for hook (widened)");
         assert_any_contains(&decisions, "alone paged: Queued for hook (resolved)");
         assert_any_contains(&decisions, "brief paged: Queued for hook (resolved)");
-        assert_any_contains(&decisions, "narrow held: Nobody was notified: it fell below its quorum");
-        assert_any_contains(&decisions, "quiet held: Nobody was notified (opened): no route names it");
-        assert_any_contains(&decisions, "old held: No notification yet: the results of its regions are too old");
+        assert_any_contains(
+            &decisions,
+            "narrow held: Nobody was notified: it fell below its quorum",
+        );
+        assert_any_contains(
+            &decisions,
+            "quiet held: Nobody was notified (opened): no route names it",
+        );
+        assert_any_contains(
+            &decisions,
+            "old held: No notification yet: the results of its regions are too old",
+        );
     })
     .await;
 }
@@ -243,7 +275,8 @@ async fn grouping_decisions_are_reproducible() {
         env.run_correlator().await;
 
         env.create_channel("late", false).await;
-        let late_member = env.create_monitor("three", "edge.example", json!({ "notify": ["late"] })).await;
+        let late_member =
+            env.create_monitor("three", "edge.example", json!({ "notify": ["late"] })).await;
         env.set_failing_regions(&[late_member], &[0]).await;
         env.advance_one_minute().await;
         env.run_correlator().await;
@@ -263,7 +296,8 @@ async fn grouping_decisions_are_reproducible() {
         env.set_failing_regions(&[first], &[0]).await;
         env.backdate_unnotified_incidents().await;
         env.run_correlator().await;
-        let second = env.create_monitor("second", "host.example", json!({ "notify": ["shop"] })).await;
+        let second =
+            env.create_monitor("second", "host.example", json!({ "notify": ["shop"] })).await;
         env.set_failing_regions(&[second], &[0]).await;
         env.backdate_unnotified_incidents().await;
         env.run_correlator().await;
@@ -272,7 +306,10 @@ async fn grouping_decisions_are_reproducible() {
 
         let decisions = api.replay_all_decisions().await;
         assert_any_contains(&decisions, "one paged: Queued for hook, shop (opened)");
-        assert_any_contains(&decisions, "two grouped: Joined a group: 2 monitors on the host edge.example");
+        assert_any_contains(
+            &decisions,
+            "two grouped: Joined a group: 2 monitors on the host edge.example",
+        );
         assert_any_contains(&decisions, "three grouped: Joined a group: ");
         assert_any_contains(&decisions, "one paged: Queued for late (opened)");
         assert_any_contains(&decisions, "one paged: Queued for hook, late, shop (resolved)");
@@ -372,13 +409,27 @@ async fn dependency_decisions_are_reproducible() {
         api.flush_notifications().await;
 
         let decisions = api.replay_all_decisions().await;
-        assert_any_contains(&decisions, "early held: No notification yet: it depends on gateway, which is down");
-        assert_any_contains(&decisions, "early grouped: Listed without a notification in a group: gateway is down");
-        assert_any_contains(&decisions, "late grouped: Listed without a notification in a group: gateway is down");
-        assert_any_contains(&decisions, "late held: No notification yet: gateway, which it depends on, has just come");
+        assert_any_contains(
+            &decisions,
+            "early held: No notification yet: it depends on gateway, which is down",
+        );
+        assert_any_contains(
+            &decisions,
+            "early grouped: Listed without a notification in a group: gateway is down",
+        );
+        assert_any_contains(
+            &decisions,
+            "late grouped: Listed without a notification in a group: gateway is down",
+        );
+        assert_any_contains(
+            &decisions,
+            "late held: No notification yet: gateway, which it depends on, has just come",
+        );
         assert_any_contains(&decisions, "gateway paged: Queued for hook (resolved)");
         assert!(
-            decisions.iter().any(|line| line.contains("early paged") || line.contains("late paged"))
+            decisions
+                .iter()
+                .any(|line| line.contains("early paged") || line.contains("late paged"))
         );
     })
     .await;
@@ -414,7 +465,9 @@ async fn trust_loss_and_recovery_are_reproducible() {
         // Create more monitors than fit in an incident's evidence.
         for number in 0..210 {
             let host = format!("www.site-{number}.example");
-            ids.push(api.env.insert_monitor(&mut tx, &format!("m{number}"), &host, json!({})).await);
+            ids.push(
+                api.env.insert_monitor(&mut tx, &format!("m{number}"), &host, json!({})).await,
+            );
         }
         api.env.set_failing_regions_in_tx(&mut tx, &ids, &[1]).await;
         tx.commit().await.unwrap();
@@ -423,7 +476,8 @@ async fn trust_loss_and_recovery_are_reproducible() {
 
         api.env.set_failing_regions(&ids, &[]).await;
         let mut tx = api.env.begin().await;
-        let backdate_distrust = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
+        let backdate_distrust =
+            "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
         tx.execute(backdate_distrust, params![]).await.unwrap();
         tx.commit().await.unwrap();
         api.flush_notifications().await;
@@ -432,7 +486,8 @@ async fn trust_loss_and_recovery_are_reproducible() {
         let agent_incident = api.env.incident_for("probe-1").await;
         let explanation = api.explain(agent_incident.id).await;
         let decisions = explanation["decisions"].as_array().unwrap();
-        let kinds: Vec<_> = decisions.iter().map(|decision| decision["kind"].as_str().unwrap()).collect();
+        let kinds: Vec<_> =
+            decisions.iter().map(|decision| decision["kind"].as_str().unwrap()).collect();
         assert_eq!(kinds, ["opened", "held", "resolved"]);
         for decision in decisions {
             assert_eq!(decision["replay"]["result"], "same", "{decision}");
@@ -457,8 +512,14 @@ async fn resolutions_caused_by_distrust_are_reproducible() {
         api.flush_notifications().await;
 
         let decisions = api.replay_all_decisions().await;
-        assert_any_contains(&decisions, "probe-1 opened: probe-1 is distrusted: it sees 5 monitors fail");
-        assert_any_contains(&decisions, "probe-1 held: Nobody was notified (opened): no route names it");
+        assert_any_contains(
+            &decisions,
+            "probe-1 opened: probe-1 is distrusted: it sees 5 monitors fail",
+        );
+        assert_any_contains(
+            &decisions,
+            "probe-1 held: Nobody was notified (opened): no route names it",
+        );
         assert_any_contains(&decisions, "m0 resolved: m0 failed only for distrusted agents");
     })
     .await;
@@ -487,7 +548,10 @@ async fn region_offline_and_online_decisions_are_reproducible() {
         api.flush_notifications().await;
 
         let decisions = api.replay_all_decisions().await;
-        assert_any_contains(&decisions, "eu-west opened: region eu-west is offline: no heartbeat from its only agent");
+        assert_any_contains(
+            &decisions,
+            "eu-west opened: region eu-west is offline: no heartbeat from its only agent",
+        );
         assert_any_contains(&decisions, "eu-west resolved: region eu-west is online again");
     })
     .await;
@@ -509,7 +573,10 @@ async fn suppressed_child_is_listed_without_deliveries() {
             (&json!("listed"), &json!([]))
         );
         let notified_text = explanation["group"]["told"].as_str().unwrap();
-        assert!(notified_text.starts_with("listed with gateway; its own notification waits"), "{notified_text}");
+        assert!(
+            notified_text.starts_with("listed with gateway; its own notification waits"),
+            "{notified_text}"
+        );
         let summary = explanation["summary"].as_str().unwrap();
         assert!(summary.contains("nobody was notified (it depends on gateway"), "{summary}");
         let current = api.get(&format!("monitors/{child}/explain")).await;
@@ -525,7 +592,9 @@ async fn evidence_size_stays_bounded_for_many_late_members() {
         let mut api = ApiFixture::new(store, 3).await;
         let mut ids = Vec::new();
         for number in 0..80 {
-            ids.push(api.env.create_monitor(&format!("m{number}"), "edge.example", json!({})).await);
+            ids.push(
+                api.env.create_monitor(&format!("m{number}"), "edge.example", json!({})).await,
+            );
         }
         for failing in [&ids[..2], &ids[2..]] {
             api.env.set_failing_regions(failing, &[0, 1, 2]).await;
@@ -536,7 +605,9 @@ async fn evidence_size_stays_bounded_for_many_late_members() {
         for incident in &api.env.incidents().await[..78] {
             let grouped_event =
                 api.env.timeline(incident.id).await.into_iter().find(|event| event.0 == "grouped");
-            candidate_counts.extend(grouped_event.map(|event| event.2["input"]["candidates"].as_array().unwrap().len()));
+            candidate_counts.extend(
+                grouped_event.map(|event| event.2["input"]["candidates"].as_array().unwrap().len()),
+            );
         }
         assert_eq!(candidate_counts.len(), 78);
         assert!(candidate_counts.iter().sum::<usize>() < 1_500, "{candidate_counts:?}");

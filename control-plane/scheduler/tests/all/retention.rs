@@ -87,7 +87,8 @@ async fn suppressions_are_retained_as_long_as_related_data() {
             let unfiltered = params![None::<bool>, now];
             let remaining = table.list(&mut tx, organisation, None, 9, unfiltered).await.unwrap();
             let remaining: Vec<_> = remaining.into_iter().map(|row| row.suppression).collect();
-            let texts: Vec<_> = remaining.iter().map(|suppression| suppression.text.as_str()).collect();
+            let texts: Vec<_> =
+                remaining.iter().map(|suppression| suppression.text.as_str()).collect();
             assert_eq!(texts, ["-1", &(retention_days - 1).to_string()]);
             assert!(remaining.iter().all(|suppression| suppression.kind == kind));
         }
@@ -119,7 +120,9 @@ async fn confirmations_expire_with_results() {
                 requested_at,
                 expires_at: requested_at + TimeDelta::from_mins(1),
             };
-            confirmations::start_round(&mut tx, fixture.organisation, &confirmation, &regions).await.unwrap();
+            confirmations::start_round(&mut tx, fixture.organisation, &confirmation, &regions)
+                .await
+                .unwrap();
         }
         tx.commit().await.unwrap();
 
@@ -144,17 +147,24 @@ async fn distrust_and_skipped_confirmations_expire_with_results() {
             let agents = vec![format!("agent {age}")];
             let insert_distrust =
                 "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, $2, $3)";
-            tx.execute(insert_distrust, params![organisation, &agents[0], event_time - TimeDelta::from_millis(1)])
-                .await
-                .unwrap();
+            tx.execute(
+                insert_distrust,
+                params![organisation, &agents[0], event_time - TimeDelta::from_millis(1)],
+            )
+            .await
+            .unwrap();
             agents::mark_trusted(&mut tx, organisation, agents, event_time).await.unwrap();
             let monitor_id = clock::new_id();
             let region_id = clock::new_id();
             let agent_id = "it".to_owned();
             let reason = SkipReason::Cooldown;
             let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
-            confirmations::record_skipped(&mut tx, organisation, &skipped, event_time).await.unwrap();
-            presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), event_time).await.unwrap();
+            confirmations::record_skipped(&mut tx, organisation, &skipped, event_time)
+                .await
+                .unwrap();
+            presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), event_time)
+                .await
+                .unwrap();
         }
         let insert_distrust =
             "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, 'it', 1)";

@@ -32,7 +32,8 @@ async fn deleted_and_disabled_members_are_not_reported_as_recovered() {
         assert_eq!(api.sent_after(TimeDelta::from_mins(1)).await, ["hook resolved one"]);
 
         let (_, notice) = api.env.outbox().await.pop().unwrap();
-        let on_time = DeliveryContext { created_at: now, now, replayed: false, incident_state: None };
+        let on_time =
+            DeliveryContext { created_at: now, now, replayed: false, incident_state: None };
         let message = compose(&notice, None, &on_time);
         let expected_suffix = ": 2 monitors were deleted or disabled, so the failure may go on";
         assert!(message.lead.ends_with(expected_suffix), "{}", message.lead);

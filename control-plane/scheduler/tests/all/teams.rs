@@ -13,7 +13,10 @@ async fn group_stays_open_while_late_member_is_pending() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let never_flaps = json!({ "policy": { "flap": { "changes": 0 } } });
-        let initial_members = [api.add_failing_monitor("a", never_flaps).await, api.add_failing_monitor("b", json!({})).await];
+        let initial_members = [
+            api.add_failing_monitor("a", never_flaps).await,
+            api.add_failing_monitor("b", json!({})).await,
+        ];
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
         let late = api.add_failing_monitor("c", json!({})).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
@@ -39,8 +42,9 @@ async fn late_member_notifies_own_team_immediately_with_own_labels() {
         let b = api.add_failing_monitor("b", json!({})).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
-        let late =
-            api.add_failing_monitor("c", json!({ "notify": ["search"], "labels": { "team": "c" } })).await;
+        let late = api
+            .add_failing_monitor("c", json!({ "notify": ["search"], "labels": { "team": "c" } }))
+            .await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["search opened c"]);
 
         api.env.set_failing_regions(&[late], &[]).await;
@@ -79,7 +83,10 @@ async fn member_dropping_below_quorum_sends_no_recovery() {
 async fn late_outage_stays_critical_when_lead_is_downgraded() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let (a, _) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
+        let (a, _) = (
+            api.add_failing_monitor("a", json!({})).await,
+            api.add_failing_monitor("b", json!({})).await,
+        );
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
         let mut tx = api.env.begin().await;

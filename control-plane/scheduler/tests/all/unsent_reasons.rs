@@ -5,7 +5,7 @@ use crate::replay::{ApiFixture, json_timestamp};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::notification::route::{RouteMatcher, Route};
+use hyperverge_control_core::notification::route::{Route, RouteMatcher};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::params;
 use hyperverge_control_store::routes::{ROUTES, StoredRoute};
@@ -66,7 +66,8 @@ async fn pending_alert_explanation_ignores_unsent_low_priority_notice() {
         api.extend_group_wait().await;
 
         let (_, summary) = api.explain_monitor(shop).await;
-        let expected = "the notification waited: other incidents with the same cause may begin until";
+        let expected =
+            "the notification waited: other incidents with the same cause may begin until";
         assert!(summary.contains(expected), "{summary}");
         let incident = api.explain(api.env.incident_for("shop").await.id).await;
         let summary = incident["summary"].as_str().unwrap();

@@ -30,7 +30,8 @@ async fn monitors_degraded_before_upgrade_share_one_notification() {
         let mut tx = env.begin().await;
         env.set_degraded(&mut tx, &ids).await;
         // Simulate the older version, which by default didn't notify about degraded monitors.
-        let suppress_intents = "UPDATE page_intents SET settled_at = 1, outcome = 'held', hold_reason = 'x'";
+        let suppress_intents =
+            "UPDATE page_intents SET settled_at = 1, outcome = 'held', hold_reason = 'x'";
         assert_eq!(tx.execute(suppress_intents, params![]).await.unwrap(), 3);
         tx.execute("UPDATE incidents SET started_at = started_at - 90000", params![])
             .await

@@ -30,7 +30,10 @@ async fn failures_from_single_agent_open_agent_incident() {
 
         let agent_incidents = |incidents: Vec<_>| {
             let all_incidents: Vec<Incident> = incidents;
-            let matching = all_incidents.iter().filter(|incident| incident.subject_kind == SubjectKind::Agent).cloned();
+            let matching = all_incidents
+                .iter()
+                .filter(|incident| incident.subject_kind == SubjectKind::Agent)
+                .cloned();
             matching.collect::<Vec<_>>()
         };
         let opened = agent_incidents(env.incidents().await);
@@ -53,10 +56,7 @@ async fn failures_from_single_agent_open_agent_incident() {
         env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(outbox.len(), 1, "{outbox:?}");
-        assert_eq!(
-            (outbox[0].0.as_str(), outbox[0].1.subject.kind.as_str()),
-            ("fleet", "agent")
-        );
+        assert_eq!((outbox[0].0.as_str(), outbox[0].1.subject.kind.as_str()), ("fleet", "agent"));
 
         // Once the agent agrees with the others, it regains its vote and its incident resolves.
         env.set_failing_regions(&ids, &[]).await;
@@ -148,12 +148,17 @@ async fn regaining_trust_preserves_concurrently_ingested_state() {
         let mut ingest_tx = env.begin().await;
         states::lock(&mut ingest_tx, organisation, vec![ids[0]]).await.unwrap();
         let now = ingest_tx.now().await.unwrap();
-        let newer = StateRow { latest_slot: now.as_millis() / 60_000 + 7, ..down_state_row(now, "status") };
-        states::upsert_region_state(&mut ingest_tx, organisation, ids[0], region, &newer).await.unwrap();
+        let newer =
+            StateRow { latest_slot: now.as_millis() / 60_000 + 7, ..down_state_row(now, "status") };
+        states::upsert_region_state(&mut ingest_tx, organisation, ids[0], region, &newer)
+            .await
+            .unwrap();
 
         let shared = env.base.shared.clone();
-        let mut correlator = std::mem::replace(&mut env.correlator, Correlator::new(shared.instance_id));
-        let correlator_task = tokio::spawn(async move { correlator::run_once(&shared, &mut correlator).await });
+        let mut correlator =
+            std::mem::replace(&mut env.correlator, Correlator::new(shared.instance_id));
+        let correlator_task =
+            tokio::spawn(async move { correlator::run_once(&shared, &mut correlator).await });
         let store = env.base.shared.store.clone();
         env.wait_for_blocked_session().await;
         ingest_tx.commit().await.unwrap();
@@ -203,14 +208,18 @@ async fn region_with_only_faulty_agents_gets_one_incident() {
         };
         for monitor in &ids {
             let region = env.region_agent(0).0;
-            states::upsert_region_state(&mut tx, env.organisation(), *monitor, region, &up).await.unwrap();
+            states::upsert_region_state(&mut tx, env.organisation(), *monitor, region, &up)
+                .await
+                .unwrap();
         }
         tx.commit().await.unwrap();
 
         env.run_correlator().await;
         let all_incidents: Vec<Incident> = env.incidents().await;
-        let fleet_incidents: Vec<_> =
-            all_incidents.iter().filter(|incident| incident.subject_kind != SubjectKind::Monitor).collect();
+        let fleet_incidents: Vec<_> = all_incidents
+            .iter()
+            .filter(|incident| incident.subject_kind != SubjectKind::Monitor)
+            .collect();
         assert_eq!(fleet_incidents.len(), 1, "{fleet_incidents:?}");
         assert_eq!(fleet_incidents[0].subject_kind, SubjectKind::Region);
         let summary = &fleet_incidents[0].summary;

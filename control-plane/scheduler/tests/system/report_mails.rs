@@ -75,7 +75,9 @@ async fn report_email_waits_for_complete_history() {
         report_mails::run_once(&editor.app.shared).await.unwrap();
         let email = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"][0].take();
         assert!(
-            email["next_at"].is_string() && email["sent_at"].is_null() && email["failure"].is_null(),
+            email["next_at"].is_string()
+                && email["sent_at"].is_null()
+                && email["failure"].is_null(),
             "{email}"
         );
 

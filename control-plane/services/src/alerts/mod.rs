@@ -33,11 +33,13 @@ pub fn load_alerts(
     Box::pin(async move {
         let (mut snapshot, marks) = load_related(tx, organisation_id, incidents).await?;
         snapshot.announced_since = marks.iter().filter_map(|(_, mark)| mark.announced_since).min();
-        let recipients = channels::load_recipient_resolver(tx, organisation_id, times.start).await?;
+        let recipients =
+            channels::load_recipient_resolver(tx, organisation_id, times.start).await?;
         load_context(tx, organisation_id, &mut snapshot, times.start).await?;
 
         let inclusive_range = times.start..times.end + TimeDelta::MILLISECOND;
-        snapshot.paging.suppressions = suppressions::list_in_range(tx, organisation_id, &inclusive_range).await?;
+        snapshot.paging.suppressions =
+            suppressions::list_in_range(tx, organisation_id, &inclusive_range).await?;
         if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
             load_escalation_pauses(tx, organisation_id, &mut snapshot, times.end).await?;
         }
@@ -62,28 +64,44 @@ async fn load_related(
         let led_groups = groups::find_by_leads(tx, organisation_id, to_load).await?;
         if !led_groups.is_empty() {
             loaded_marks.extend(
-                marks::list_for_groups(tx, organisation_id, led_groups.iter().map(|group| group.id).collect()).await?,
+                marks::list_for_groups(
+                    tx,
+                    organisation_id,
+                    led_groups.iter().map(|group| group.id).collect(),
+                )
+                .await?,
             );
             loaded.extend(
-                incidents::list_in_groups(tx, organisation_id, led_groups.iter().map(|group| group.id).collect())
-                    .await?,
+                incidents::list_in_groups(
+                    tx,
+                    organisation_id,
+                    led_groups.iter().map(|group| group.id).collect(),
+                )
+                .await?,
             );
         }
         snapshot.groups.extend(led_groups.into_iter().map(|group| (group.id, group)));
 
         let ids: Vec<IncidentId> = loaded.iter().map(|incident| incident.id).collect();
         let rows = alerts::load_members(tx, organisation_id, &ids).await?;
-        let missing_groups =
-            loaded.iter().filter_map(|incident| incident.group_id).filter(|id| !snapshot.groups.contains_key(id));
+        let missing_groups = loaded
+            .iter()
+            .filter_map(|incident| incident.group_id)
+            .filter(|id| !snapshot.groups.contains_key(id));
         let missing_groups: BTreeSet<GroupId> = missing_groups.collect();
         let mut referenced: BTreeSet<IncidentId> =
             rows.iter().flat_map(|row| [row.incident_id, row.key.lead]).collect();
-        sent_alerts.extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
-        snapshot.paging.incidents.extend(loaded.into_iter().map(|incident| (incident.id, incident)));
+        sent_alerts
+            .extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
+        snapshot
+            .paging
+            .incidents
+            .extend(loaded.into_iter().map(|incident| (incident.id, incident)));
 
         referenced.retain(|id| !snapshot.paging.incidents.contains_key(id));
         if !missing_groups.is_empty() {
-            let other_groups = groups::get_many(tx, organisation_id, missing_groups.into_iter().collect()).await?;
+            let other_groups =
+                groups::get_many(tx, organisation_id, missing_groups.into_iter().collect()).await?;
             referenced.extend(other_groups.iter().map(|group| group.lead_incident_id));
         }
         to_load = referenced.into_iter().collect();
@@ -105,21 +123,30 @@ async fn load_context(
     snapshot.pending = intents::incidents_with_pending(tx, organisation_id, ids.clone()).await?;
     snapshot.outbox = alerts::load_outboxes(tx, organisation_id, ids).await?;
 
-    let legacy: Vec<&Incident> = incidents.values().filter(|incident| incident.has_legacy_announcement()).collect();
+    let legacy: Vec<&Incident> =
+        incidents.values().filter(|incident| incident.has_legacy_announcement()).collect();
     if !legacy.is_empty() {
-        let decision_times =
-            intents::opening_decision_times(tx, organisation_id, legacy.iter().map(|incident| incident.id).collect())
-                .await?;
-        let announced_at = |incident: &&Incident| (incident.id, decision_times.get(&incident.id).copied().unwrap_or(incident.opened_at));
+        let decision_times = intents::opening_decision_times(
+            tx,
+            organisation_id,
+            legacy.iter().map(|incident| incident.id).collect(),
+        )
+        .await?;
+        let announced_at = |incident: &&Incident| {
+            (incident.id, decision_times.get(&incident.id).copied().unwrap_or(incident.opened_at))
+        };
         snapshot.legacy_announcements = legacy.iter().map(announced_at).collect();
     }
 
-    let open: Vec<&Incident> = incidents.values().filter(|incident| incident.resolved_at.is_none()).collect();
+    let open: Vec<&Incident> =
+        incidents.values().filter(|incident| incident.resolved_at.is_none()).collect();
     paging.affected = load_affected_monitors(tx, organisation_id, &open).await?;
     snapshot.resumed_at = presence::last_resumed_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
-    let to_reevaluate = open.iter().filter_map(|incident| snapshot.resumed_at.and(incident.monitor_id()));
+    let to_reevaluate =
+        open.iter().filter_map(|incident| snapshot.resumed_at.and(incident.monitor_id()));
     let to_reevaluate: Vec<MonitorId> = to_reevaluate.collect();
-    paging.monitors = load_monitor_facts(tx, organisation_id, incidents, &to_reevaluate, now).await?;
+    paging.monitors =
+        load_monitor_facts(tx, organisation_id, incidents, &to_reevaluate, now).await?;
     paging.objectives = objectives::specs_for_incidents(tx, organisation_id, incidents).await?;
     Ok(())
 }
@@ -141,10 +168,15 @@ async fn load_escalation_pauses(
     if let Some(range) = from.map(|from| from..until).filter(|range| !range.is_empty()) {
         let monitors: BTreeSet<MonitorId> = open.filter_map(Incident::monitor_id).collect();
         let monitors = monitors.into_iter().collect();
-        let by_monitor = suppressions::suppressed_periods(tx, organisation_id, monitors, &range).await?;
-        let by_incident = suppressions::incident_silence_periods(tx, organisation_id, &range).await?;
-        snapshot.suppressed_periods = by_monitor.into_iter().map(|(id, times)| (id.as_uuid(), times)).collect();
-        snapshot.suppressed_periods.extend(by_incident.into_iter().map(|(id, times)| (id.as_uuid(), times)));
+        let by_monitor =
+            suppressions::suppressed_periods(tx, organisation_id, monitors, &range).await?;
+        let by_incident =
+            suppressions::incident_silence_periods(tx, organisation_id, &range).await?;
+        snapshot.suppressed_periods =
+            by_monitor.into_iter().map(|(id, times)| (id.as_uuid(), times)).collect();
+        snapshot
+            .suppressed_periods
+            .extend(by_incident.into_iter().map(|(id, times)| (id.as_uuid(), times)));
     }
     Ok(())
 }

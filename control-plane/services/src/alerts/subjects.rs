@@ -34,7 +34,8 @@ pub async fn load_monitor_facts(
     let mut revision_times = BTreeMap::new();
     let mut failure_times = BTreeMap::new();
     for monitor in states::load_monitors(tx, organisation_id, to_reevaluate).await? {
-        intermittent.extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
+        intermittent
+            .extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
         revision_times.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
         failure_times.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
         verdicts.insert(monitor.monitor_id, monitor.current_verdict(now));
@@ -69,7 +70,8 @@ pub async fn load_affected_monitors(
     pending: &[&Incident],
 ) -> Result<BTreeMap<IncidentId, AffectedMonitors>, StoreError> {
     let platform_incidents = pending.iter().filter(|incident| {
-        let is_offline = incident.scope == Scope::Global && is_offline_cause(incident.cause.as_deref());
+        let is_offline =
+            incident.scope == Scope::Global && is_offline_cause(incident.cause.as_deref());
         incident.monitor_id().is_none()
             && (is_offline
                 || matches!(
@@ -83,7 +85,8 @@ pub async fn load_affected_monitors(
     }
 
     let monitors = monitors::load_all_enabled(tx, organisation_id).await?;
-    let states = states::load_verdicts(tx, organisation_id, monitors.keys().copied().collect()).await?;
+    let states =
+        states::load_verdicts(tx, organisation_id, monitors.keys().copied().collect()).await?;
     let mut with_verdicts: Vec<_> = monitors
         .iter()
         .map(|(id, monitor)| {
@@ -95,8 +98,13 @@ pub async fn load_affected_monitors(
     let regions = assignments::list_active_regions(tx, organisation_id).await?;
     let affected_by = |incident: &&&Incident| {
         let region = incident.regions.first().map(|region| region.region.as_str());
-        let is_private = regions.iter().any(|candidate| candidate.is_private && Some(&*candidate.name) == region);
-        let monitors = with_verdicts.iter().copied().filter(|(spec, _)| !(is_private && spec.runs_in_all_regions()));
+        let is_private = regions
+            .iter()
+            .any(|candidate| candidate.is_private && Some(&*candidate.name) == region);
+        let monitors = with_verdicts
+            .iter()
+            .copied()
+            .filter(|(spec, _)| !(is_private && spec.runs_in_all_regions()));
         (incident.id, AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
     };
     Ok(platform_incidents.iter().map(affected_by).collect())

@@ -13,7 +13,8 @@ pub async fn has_provider(
     settings: &OidcSettings,
     organisation: OrganisationId,
 ) -> Result<bool, StoreError> {
-    Ok(!settings.issuer.is_empty() && oidc::sso_organisation(tx, settings).await? == Some(organisation))
+    Ok(!settings.issuer.is_empty()
+        && oidc::sso_organisation(tx, settings).await? == Some(organisation))
 }
 
 /// Returns `true` if the organisation's users may sign in with a password. This is always the case
@@ -32,7 +33,9 @@ pub async fn is_linked(
     settings: &OidcSettings,
     user: &User,
 ) -> Result<bool, StoreError> {
-    Ok(identities::find_by_user(tx, &settings.issuer, (user.organisation, user.id)).await?.is_some())
+    Ok(identities::find_by_user(tx, &settings.issuer, (user.organisation, user.id))
+        .await?
+        .is_some())
 }
 
 /// Returns `true` if the user may set a password through an emailed link.
@@ -51,7 +54,7 @@ pub async fn may_reset_password(
     // Owners are exempt. An owner is never linked by email address alone, so an existing owner
     // needs a password in order to link their account.
     let account = accounts::get(tx, (user.organisation, user.id)).await?;
-    let may_be_sso_user =
-        user.role != Role::Owner && account.is_some_and(|account| account.may_be_legacy_sso_account());
+    let may_be_sso_user = user.role != Role::Owner
+        && account.is_some_and(|account| account.may_be_legacy_sso_account());
     Ok(settings.passwords && !may_be_sso_user && !is_linked(tx, settings, user).await?)
 }

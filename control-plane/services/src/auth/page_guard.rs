@@ -6,13 +6,15 @@
 
 use super::password::{PasswordError, Passwords};
 use super::recent::{Digest, RecentPasswords};
-use crate::limits::{PAGE_PASSWORD_ATTEMPTS_PER_MINUTE, MAX_CACHED_STATUS_PAGES, MAX_THROTTLE_ENTRIES};
+use crate::limits::{
+    MAX_CACHED_STATUS_PAGES, MAX_THROTTLE_ENTRIES, PAGE_PASSWORD_ATTEMPTS_PER_MINUTE,
+};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::StatusPageId;
-use hyperverge_control_core::rate_limit::{TokenBuckets, Rate};
+use hyperverge_control_core::rate_limit::{Rate, TokenBuckets};
 use hyperverge_control_core::status_page::PagePassword;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
@@ -67,7 +69,9 @@ impl PageGuard {
         entered: &str,
     ) -> Result<(), PageAccessError> {
         let now = clock::monotonic() - self.epoch;
-        lock(&self.attempts).try_acquire(visitor, ATTEMPT_RATE, now).map_err(PageAccessError::RateLimited)?;
+        lock(&self.attempts)
+            .try_acquire(visitor, ATTEMPT_RATE, now)
+            .map_err(PageAccessError::RateLimited)?;
         let result = match self.matches(stored, entered).await {
             Ok(true) => Ok(()),
             Ok(false) => return Err(PageAccessError::WrongPassword),
@@ -100,14 +104,16 @@ impl PageGuard {
 
 /// Issues a pass that grants access to the page until `expires_at`, or until its password changes.
 pub fn issue_pass(keys: &Keys, stored: &PagePassword, expires_at: Timestamp) -> String {
-    BASE64_URL_SAFE_NO_PAD
-        .encode(keys.encrypt(encryption_context(stored).as_bytes(), &expires_at.as_millis().to_be_bytes()))
+    BASE64_URL_SAFE_NO_PAD.encode(
+        keys.encrypt(encryption_context(stored).as_bytes(), &expires_at.as_millis().to_be_bytes()),
+    )
 }
 
 /// Returns `true` if `token` is an unexpired pass for the page's current password.
 pub fn is_valid_pass(keys: &Keys, stored: &PagePassword, token: &str, now: Timestamp) -> bool {
     let ciphertext = BASE64_URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
-    let plaintext = keys.decrypt(encryption_context(stored).as_bytes(), &ciphertext).unwrap_or_default();
+    let plaintext =
+        keys.decrypt(encryption_context(stored).as_bytes(), &ciphertext).unwrap_or_default();
     <[u8; 8]>::try_from(plaintext)
         .is_ok_and(|expires_at| now < Timestamp::from_millis(i64::from_be_bytes(expires_at)))
 }

@@ -107,8 +107,8 @@ impl Passwords {
 
         let task = tokio::task::spawn_blocking(move || {
             let _permit = permit;
-            let parsed =
-                PasswordHash::new(&expected_hash).map_err(|error| PasswordError::Hash(error.into()))?;
+            let parsed = PasswordHash::new(&expected_hash)
+                .map_err(|error| PasswordError::Hash(error.into()))?;
             Ok(argon2()?.verify_password(password.as_bytes(), &parsed).is_ok())
         });
         Ok(task.await.map_err(PasswordError::Interrupted)?? && has_password)
@@ -160,7 +160,8 @@ mod tests {
         let rehashed = passwords.hash("correct horse".into()).await.expect("hashes");
         assert_ne!(stored, rehashed, "each has a salt of its own");
 
-        for (password, expected) in [("correct horse", true), ("correct horsf", false), ("", false)] {
+        for (password, expected) in [("correct horse", true), ("correct horsf", false), ("", false)]
+        {
             let matches = passwords.verify(password.into(), Some(stored.clone()), false).await;
             assert_eq!(matches.expect("compares"), expected, "{password}");
         }
@@ -173,7 +174,8 @@ mod tests {
         let passwords = Passwords::default();
         let stored = passwords.hash("correct horse".into()).await.expect("hashes");
         let available = u32::try_from(passwords.permits.available_permits()).expect("a few");
-        let _permits = Arc::clone(&passwords.permits).acquire_many_owned(available).await.expect("free");
+        let _permits =
+            Arc::clone(&passwords.permits).acquire_many_owned(available).await.expect("free");
         let matches = passwords.verify("correct horse".into(), Some(stored), true).await;
         assert!(matches.expect("compares"));
     }

@@ -4,7 +4,7 @@
 //! hash each time. Only an HMAC digest is kept, using a random per-process key. The digest covers
 //! the stored hash, so password changes take effect immediately.
 
-use crate::limits::{PASSWORD_CACHE_TTL, PASSWORD_CACHE_CAPACITY};
+use crate::limits::{PASSWORD_CACHE_CAPACITY, PASSWORD_CACHE_TTL};
 use hmac::{Hmac, KeyInit, Mac};
 use rand::RngExt;
 use sha2::Sha256;
@@ -42,14 +42,18 @@ impl RecentPasswords {
     /// Returns `true` if the password with this digest was verified recently.
     pub fn contains(&self, digest: &Digest, now: Instant) -> bool {
         let entries = self.lock();
-        entries.get(digest).is_some_and(|verified_at| now.saturating_duration_since(*verified_at) < PASSWORD_CACHE_TTL)
+        entries.get(digest).is_some_and(|verified_at| {
+            now.saturating_duration_since(*verified_at) < PASSWORD_CACHE_TTL
+        })
     }
 
     /// Records that the password with this digest has been verified.
     pub fn insert(&self, digest: Digest, now: Instant) {
         let mut entries = self.lock();
         if entries.len() >= PASSWORD_CACHE_CAPACITY {
-            entries.retain(|_, verified_at| now.saturating_duration_since(*verified_at) < PASSWORD_CACHE_TTL);
+            entries.retain(|_, verified_at| {
+                now.saturating_duration_since(*verified_at) < PASSWORD_CACHE_TTL
+            });
         }
         if entries.len() < PASSWORD_CACHE_CAPACITY {
             entries.insert(digest, now);
@@ -71,7 +75,8 @@ mod tests {
         let recent = RecentPasswords::default();
         let now = hyperverge_control_base::clock::monotonic();
         recent.insert(recent.digest("stored", "password"), now);
-        let is_cached = |stored, password, at| recent.contains(&recent.digest(stored, password), at);
+        let is_cached =
+            |stored, password, at| recent.contains(&recent.digest(stored, password), at);
         assert!(is_cached("stored", "password", now + PASSWORD_CACHE_TTL - Duration::from_secs(1)));
         assert!(!is_cached("stored", "password", now + PASSWORD_CACHE_TTL));
         assert!(!is_cached("changed", "password", now) && !is_cached("stored", "other", now));

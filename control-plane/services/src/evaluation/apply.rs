@@ -29,7 +29,8 @@ pub async fn apply(
     let mut summary = write_changes(tx, organisation_id, monitors, now).await?;
 
     let with_warning = monitors.iter().filter(|monitor| monitor.changes.has_remaining_warning);
-    let ids: Vec<MonitorId> = with_warning.map(|monitor| monitor.snapshot.state.monitor_id).collect();
+    let ids: Vec<MonitorId> =
+        with_warning.map(|monitor| monitor.snapshot.state.monitor_id).collect();
     if !ids.is_empty() {
         let locked = states::lock(tx, organisation_id, ids).await?;
         let mut reloaded = load(tx, organisation_id, locked).await?;
@@ -90,12 +91,20 @@ async fn write_changes(
 
         let Some(new_change) = take_incident_change(monitor)? else { continue };
         match &new_change.incident {
-            None if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => opened.push(monitor_id),
+            None if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => {
+                opened.push(monitor_id)
+            }
             Some(existing) if new_change.recovered_at.is_some() => {
                 let is_uncertain = monitor.changes.is_recovery_uncertain;
-                resolved.push(record::ResolvedIncident { incident_id: existing.id, monitor_id, is_uncertain });
+                resolved.push(record::ResolvedIncident {
+                    incident_id: existing.id,
+                    monitor_id,
+                    is_uncertain,
+                });
             }
-            Some(_) if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => opened.push(monitor_id),
+            Some(_) if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => {
+                opened.push(monitor_id)
+            }
             _ => {}
         }
         changes.push(new_change);
@@ -109,7 +118,14 @@ async fn write_changes(
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
     states::save_evaluation_hints(tx, organisation_id, &outlooks).await?;
 
-    record::mark_outdated(tx, organisation_id, &outdated, MarkReason::Evaluation(&deferred_until), now).await?;
+    record::mark_outdated(
+        tx,
+        organisation_id,
+        &outdated,
+        MarkReason::Evaluation(&deferred_until),
+        now,
+    )
+    .await?;
     resolved.retain(|end| outdated.contains_key(&end.monitor_id));
     record::defer_recoveries(tx, organisation_id, &resolved, now).await?;
     // Expedite pending recovery notifications, so that they don't arrive after the next outage's

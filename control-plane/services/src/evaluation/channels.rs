@@ -1,6 +1,6 @@
 //! Opens and resolves incidents for persistently failing notification channels.
 
-use hyperverge_control_core::incident::{Condition, ClosureReason, channel as condition};
+use hyperverge_control_core::incident::{ClosureReason, Condition, channel as condition};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
@@ -15,7 +15,14 @@ pub async fn resolve_deleted_channel(
     channel: &Channel,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    update_incident(tx, channel, condition::unrecovered_condition(&channel.name, ClosureReason::Deleted), now).await.map(drop)
+    update_incident(
+        tx,
+        channel,
+        condition::unrecovered_condition(&channel.name, ClosureReason::Deleted),
+        now,
+    )
+    .await
+    .map(drop)
 }
 
 /// Opens or resolves a channel's incident. Returns `true` if the incident changed.
@@ -29,7 +36,9 @@ pub async fn evaluate_channel(
     let id = channel.id.to_string();
     let open = incidents::lock_open(tx, organisation, SubjectKind::Channel, &id).await?;
     let condition = match (open, channel.failing_since) {
-        (Some(_), _) if !channel.is_expected_to_deliver() => condition::unrecovered_condition(name, ClosureReason::Disabled),
+        (Some(_), _) if !channel.is_expected_to_deliver() => {
+            condition::unrecovered_condition(name, ClosureReason::Disabled)
+        }
         (Some((_, open)), None) => {
             let accepted_at = deliveries::last_accepted_at(tx, organisation, channel.id).await?;
             condition::cleared_condition(&open, name, accepted_at, now)
@@ -64,6 +73,7 @@ async fn update_incident(
     let subject = Subject { kind: SubjectKind::Channel, id, name };
     let organisation = channel.organisation_id;
     let (change, _) =
-        incidents::apply_condition(tx, organisation, &subject, |_| condition, json!({}), now).await?;
+        incidents::apply_condition(tx, organisation, &subject, |_| condition, json!({}), now)
+            .await?;
     Ok(change.inspect(|change| warn!(summary = change.summary, "a channel")).is_some())
 }

@@ -50,14 +50,18 @@ pub async fn request_checks(
     }
 
     let mut budget = load_budget(tx, organisation_id, now).await?;
-    let within_budget = candidates.clone().filter(|monitor| budget.has_capacity(&monitor.snapshot.monitor, &monitor.changes));
-    let within_budget: Vec<MonitorId> = within_budget.map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
+    let within_budget = candidates
+        .clone()
+        .filter(|monitor| budget.has_capacity(&monitor.snapshot.monitor, &monitor.changes));
+    let within_budget: Vec<MonitorId> =
+        within_budget.map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
     // Only take the lock if a check may be requested. In a large outage, the budget is usually
     // exhausted.
     if !within_budget.is_empty() {
         organisations::lock(tx, organisation_id).await?;
         budget = load_budget(tx, organisation_id, now).await?;
-        budget.targets = confirmations::confirmation_targets(tx, organisation_id, within_budget).await?;
+        budget.targets =
+            confirmations::confirmation_targets(tx, organisation_id, within_budget).await?;
     }
     budget.latest_by_monitor = confirmations::load_latest(tx, organisation_id, ids, now).await?;
 
@@ -80,6 +84,8 @@ pub(super) async fn load_budget(
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<ConfirmationBudget, StoreError> {
-    let recent = confirmations::count_recent(tx, organisation_id, now.saturating_sub(RATE_LIMIT_WINDOW)).await?;
+    let recent =
+        confirmations::count_recent(tx, organisation_id, now.saturating_sub(RATE_LIMIT_WINDOW))
+            .await?;
     Ok(ConfirmationBudget { recent, ..ConfirmationBudget::default() })
 }

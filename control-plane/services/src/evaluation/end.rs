@@ -43,8 +43,10 @@ pub fn reset_monitors<'a>(
         let locked = states::lock(tx, organisation_id, ids.clone()).await?;
         let mut summary =
             EvaluationSummary { changed_verdicts: locked.len(), ..EvaluationSummary::default() };
-        let mut recovery_times: BTreeMap<MonitorId, Timestamp> =
-            locked.iter().filter_map(|state| Some((state.monitor_id, state.recovered_at?))).collect();
+        let mut recovery_times: BTreeMap<MonitorId, Timestamp> = locked
+            .iter()
+            .filter_map(|state| Some((state.monitor_id, state.recovered_at?)))
+            .collect();
 
         let stops_checks = matches!(ending, ClosureReason::Deleted | ClosureReason::Disabled);
         reset_verdicts(tx, organisation_id, locked, now).await?;
@@ -60,11 +62,13 @@ pub fn reset_monitors<'a>(
         for is_certificate_track in [false, false, true] {
             let ids = ids.iter().map(MonitorId::to_string).collect();
             let mut open_incidents =
-                incidents::load_open_by_track(tx, organisation_id, kind, ids, is_certificate_track).await?;
+                incidents::load_open_by_track(tx, organisation_id, kind, ids, is_certificate_track)
+                    .await?;
             let mut changes = Vec::new();
             let mut resolutions = Vec::new();
             for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
-                let Some((id, (incident, open))) = open_incidents.remove_entry(&monitor_id.to_string())
+                let Some((id, (incident, open))) =
+                    open_incidents.remove_entry(&monitor_id.to_string())
                 else {
                     continue;
                 };
@@ -122,8 +126,10 @@ async fn reset_verdicts(
     let new_states: Vec<MonitorState> = locked.into_iter().map(to_unknown).collect();
     states::set_verdicts(tx, organisation_id, &new_states).await?;
 
-    let outdated =
-        new_states.iter().map(|state| (state.monitor_id, OutdatedHistory { from: now, is_late: false })).collect();
+    let outdated = new_states
+        .iter()
+        .map(|state| (state.monitor_id, OutdatedHistory { from: now, is_late: false }))
+        .collect();
     record::mark_outdated(
         tx,
         organisation_id,

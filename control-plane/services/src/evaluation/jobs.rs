@@ -3,7 +3,7 @@
 use super::{EvaluationSummary, evaluate_locked};
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::heartbeat::{PingHistory, JobStatus, job_status};
+use hyperverge_control_core::heartbeat::{JobStatus, PingHistory, job_status};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::NO_DATA_AFTER;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -28,8 +28,9 @@ pub fn evaluate_jobs(
         let ping_states = heartbeats::load_states(tx, organisation_id, ids.clone()).await?;
         for (id, _, spec) in states::load_specs(tx, organisation_id, &ids).await? {
             let ping_state = ping_states.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
-            let next_due_at =
-                ping_state.map_or(Timestamp::MAX, |state| next_evaluation_at(&job_status(&spec, state, now), now));
+            let next_due_at = ping_state.map_or(Timestamp::MAX, |state| {
+                next_evaluation_at(&job_status(&spec, state, now), now)
+            });
             heartbeats::schedule_next(tx, organisation_id, id, next_due_at).await?;
         }
         Ok(summary)
@@ -97,5 +98,7 @@ pub struct LockedJob {
 fn next_evaluation_at(status: &JobStatus, now: Timestamp) -> Timestamp {
     let no_data = status.no_data.as_ref();
     let notify_at = no_data.map(|gap| gap.missing_since.saturating_add(NO_DATA_AFTER));
-    notify_at.filter(|at| *at > now).map_or(status.next_change_at, |at| at.min(status.next_change_at))
+    notify_at
+        .filter(|at| *at > now)
+        .map_or(status.next_change_at, |at| at.min(status.next_change_at))
 }

@@ -34,7 +34,7 @@ pub use apply::apply;
 pub use channels::{evaluate_channel, resolve_deleted_channel};
 pub use end::{reset_monitor, reset_monitors};
 pub use end_wait::resolve_flapping;
-pub use jobs::{LockedJob, record_ping, evaluate_jobs, lock_job};
+pub use jobs::{LockedJob, evaluate_jobs, lock_job, record_ping};
 pub use load::{LoadedMonitor, load};
 pub use summary::EvaluationSummary;
 

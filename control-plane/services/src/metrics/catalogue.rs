@@ -39,7 +39,8 @@ impl Catalogue {
         entry: Entry,
         collector: prometheus::Result<C>,
     ) -> C {
-        let metric = collector.expect("names of the catalogue are constants, checked by every test");
+        let metric =
+            collector.expect("names of the catalogue are constants, checked by every test");
         self.registry
             .register(Box::new(metric.clone()))
             .expect("a name stands once in the catalogue");

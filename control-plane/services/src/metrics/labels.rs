@@ -144,7 +144,8 @@ pub(super) fn rejection_codes() -> Vec<String> {
 
 /// Returns the possible outcomes for a batch: stored, duplicate or one of the rejection codes.
 pub(super) fn batch_outcomes() -> Vec<String> {
-    let accepted = [IngestOutcome::Stored, IngestOutcome::Duplicate].map(|variant| <&str>::from(variant).to_owned());
+    let accepted = [IngestOutcome::Stored, IngestOutcome::Duplicate]
+        .map(|variant| <&str>::from(variant).to_owned());
     accepted.into_iter().chain(proto_enum_values(|code: RefusalCode| code.as_str_name())).collect()
 }
 
@@ -188,7 +189,10 @@ fn variant_labels<E: Copy>(
 
 /// Returns the label value for each variant of a Protobuf enum, except for 0 (unspecified).
 fn proto_enum_values<E: TryFrom<i32>, W: Into<String>>(to_label: impl Fn(E) -> W) -> Vec<String> {
-    PROTO_ENUM_RANGE.filter_map(|number| E::try_from(number).ok()).map(|variant| to_label(variant).into()).collect()
+    PROTO_ENUM_RANGE
+        .filter_map(|number| E::try_from(number).ok())
+        .map(|variant| to_label(variant).into())
+        .collect()
 }
 
 #[cfg(test)]
@@ -201,8 +205,8 @@ mod tests {
             serde_json::from_str(include_str!("../../../../docs/openapi.json")).expect("JSON");
         let paths = document["paths"].as_object().expect("paths").values();
         let operations = paths.flat_map(|path| path.as_object().expect("operations").values());
-        let documented =
-            operations.flat_map(|operation| operation["responses"].as_object().expect("some").keys());
+        let documented = operations
+            .flat_map(|operation| operation["responses"].as_object().expect("some").keys());
         let documented = documented.filter(|status| *status != "default").map(String::as_str);
 
         // Parse the table in the module docs of `problem.rs`, whose rows look like `//! | 400 | …`.

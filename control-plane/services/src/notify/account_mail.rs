@@ -28,8 +28,9 @@ pub struct AccountEmail {
 impl AccountEmail {
     /// Creates an email notifying a user that their sign-in methods have changed.
     pub fn security_notice(user: &User, subject: &'static str, description: &str) -> Self {
-        let body =
-            format!("{description} If you did not expect this, tell an admin of HyperVerge at once.");
+        let body = format!(
+            "{description} If you did not expect this, tell an admin of HyperVerge at once."
+        );
         Self { to: user.email.clone(), subject, body, path: "/ui/settings".to_owned() }
     }
 

@@ -65,7 +65,8 @@ impl ActionTicket {
 
     /// Decrypts a link's token. Returns `None` if it wasn't created by this installation.
     pub fn decrypt(keys: &Keys, token: &str) -> Option<Self> {
-        let plaintext = keys.decrypt(ENCRYPTION_CONTEXT, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
+        let plaintext =
+            keys.decrypt(ENCRYPTION_CONTEXT, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
         let (ids, expiry_bytes) = plaintext.split_at_checked(48)?;
         let id = |index: usize| Uuid::from_slice(&ids[index * 16..(index + 1) * 16]).ok();
         let expires_at = i64::from_be_bytes(expiry_bytes.try_into().ok()?);
@@ -94,7 +95,10 @@ mod tests {
         let token = ticket.encrypt(&keys);
         assert_eq!(ActionTicket::decrypt(&keys, &token), Some(ticket));
         assert_eq!(
-            ActionTicket::decrypt(&Keys::generate(&mut hyperverge_control_base::clock::rng()), &token),
+            ActionTicket::decrypt(
+                &Keys::generate(&mut hyperverge_control_base::clock::rng()),
+                &token
+            ),
             None
         );
         for end in 0..token.len() {

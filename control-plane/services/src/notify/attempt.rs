@@ -7,7 +7,7 @@ use super::dispatch::DeliveryTimings;
 use super::lease;
 use super::outcomes::{Outcome, OutcomeRecorder};
 use super::sender::{SendProgress, Senders};
-use crate::limits::{THREADED_REPLY_ATTEMPT_LIMIT, RECORD_OUTCOME_TIMEOUT};
+use crate::limits::{RECORD_OUTCOME_TIMEOUT, THREADED_REPLY_ATTEMPT_LIMIT};
 use crate::metrics::labels;
 use crate::shared::Shared;
 use crate::spans::{DeliveryTrace, Exporter};
@@ -15,8 +15,8 @@ use futures_util::FutureExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{
-    DeliveryUpdate, AttemptResult, ChannelKind, DeliveryContext, Content, NextStep, OutgoingMessage, compose,
-    localise_times,
+    AttemptResult, ChannelKind, Content, DeliveryContext, DeliveryUpdate, NextStep,
+    OutgoingMessage, compose, localise_times,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
@@ -83,14 +83,15 @@ pub(super) async fn load_input(
     }
 
     let opening = if claimed.is_sole_delivery {
-None
-} else {
-deliveries::find_opening_notification(tx, delivery).await?
-};
+        None
+    } else {
+        deliveries::find_opening_notification(tx, delivery).await?
+    };
     let is_reply = !claimed.is_sole_delivery
         && delivery.notice.digest.is_none()
         && delivery.attempts < THREADED_REPLY_ATTEMPT_LIMIT;
-    let reference = if is_reply { deliveries::find_provider_reference(tx, delivery).await? } else { None };
+    let reference =
+        if is_reply { deliveries::find_provider_reference(tx, delivery).await? } else { None };
     let trace = DeliveryTrace::load(tx, exporter, delivery).await?;
     Ok(AttemptInput { claimed, circumstances, opening, reference, trace })
 }
@@ -132,7 +133,13 @@ impl Attempt {
             localise_times(&mut outgoing.message, zone);
         }
 
-        Self { kind: channel.kind(), claimed: Arc::new(claimed), channel: decrypted, outgoing, trace }
+        Self {
+            kind: channel.kind(),
+            claimed: Arc::new(claimed),
+            channel: decrypted,
+            outgoing,
+            trace,
+        }
     }
 }
 
@@ -147,7 +154,11 @@ pub(super) async fn run(
     abort: &CancellationToken,
 ) -> FinishedAttempt {
     let started = clock::monotonic();
-    let timeout = if attempt.kind == ChannelKind::Email { timings.email_timeout } else { timings.http_timeout };
+    let timeout = if attempt.kind == ChannelKind::Email {
+        timings.email_timeout
+    } else {
+        timings.http_timeout
+    };
     let progress = SendProgress::default();
     let outcome = match &*attempt.channel {
         Ok(channel) => tokio::select! {
@@ -156,7 +167,10 @@ pub(super) async fn run(
                 SendOutcome::Completed(AttemptResult::Unknown { error: "another process took it over".to_owned() })
             }
         },
-        Err(reason) => SendOutcome::Completed(AttemptResult::Failed { error: reason.clone(), retry_after: None }),
+        Err(reason) => SendOutcome::Completed(AttemptResult::Failed {
+            error: reason.clone(),
+            retry_after: None,
+        }),
     };
 
     let kind = attempt.kind.as_str();
@@ -175,7 +189,8 @@ pub(super) async fn run(
         }
         SendOutcome::Completed(result) => {
             if let Some((trace, exporter)) = attempt.trace.zip(shared.spans.get()) {
-                let error = (result != AttemptResult::Accepted).then(|| result_label(&result).into());
+                let error =
+                    (result != AttemptResult::Accepted).then(|| result_label(&result).into());
                 trace.end(exporter, delivery, attempt.kind, error, started.elapsed());
             }
 
@@ -183,10 +198,12 @@ pub(super) async fn run(
                 if let (AttemptResult::Accepted, Ok(channel)) = (&result, &*attempt.channel) {
                     // Update the original message before recording the result. Recording releases
                     // the incident's next delivery, which edits the same message.
-                    let update_original = senders.update_original_message(channel, &attempt.outgoing);
+                    let update_original =
+                        senders.update_original_message(channel, &attempt.outgoing);
                     abort.run_until_cancelled(update_original).await;
                 }
-                record_result(shared, outcomes, &attempt, result, progress.reference().cloned()).await
+                record_result(shared, outcomes, &attempt, result, progress.reference().cloned())
+                    .await
             };
             let keep_lease = lease::keep_alive(shared, &attempt.claimed, timings.lease);
             tokio::select! {
@@ -209,7 +226,8 @@ async fn send(
     abort: &CancellationToken,
 ) -> SendOutcome {
     // Propagate the trace context only to webhooks, whose receiver may be the user's own service.
-    let trace = attempt.trace.filter(|_| attempt.kind == ChannelKind::Webhook).map(|trace| trace.context);
+    let trace =
+        attempt.trace.filter(|_| attempt.kind == ChannelKind::Webhook).map(|trace| trace.context);
     let send_future = AssertUnwindSafe(senders.send(channel, &attempt.outgoing, trace, progress));
     let reason = tokio::select! {
         result = send_future.catch_unwind() => match result {
@@ -262,7 +280,13 @@ async fn record_result(
     }
 }
 
-fn log_result(shared: &Shared, attempt: &Attempt, label: &str, decision: &DeliveryUpdate, now: Timestamp) {
+fn log_result(
+    shared: &Shared,
+    attempt: &Attempt,
+    label: &str,
+    decision: &DeliveryUpdate,
+    now: Timestamp,
+) {
     let delivery = &attempt.claimed.delivery;
     let error = decision.error.as_deref().unwrap_or_default();
     let kind = attempt.kind.as_str();

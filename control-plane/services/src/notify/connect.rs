@@ -7,9 +7,9 @@
 mod proxy;
 
 use super::pool::ConnectionPool;
-use crate::limits::{MAX_CONNECT_ADDRESSES, DELIVERY_CONNECT_TIMEOUT};
+use crate::limits::{DELIVERY_CONNECT_TIMEOUT, MAX_CONNECT_ADDRESSES};
 use hyperverge_control_base::settings::EgressSettings;
-use hyperverge_protocol::egress::{EgressViolation, Cidr, Destination, EgressPolicy};
+use hyperverge_protocol::egress::{Cidr, Destination, EgressPolicy, EgressViolation};
 use hyperverge_trust::Roots;
 use hyperverge_tunnel::proxy::authorization;
 use rustls::CertificateError;
@@ -139,39 +139,44 @@ impl Connector {
     pub(super) async fn connect(&self, url: &Url) -> Result<Connection, ConnectError> {
         let host = url.host_str().unwrap_or_default();
         let is_tls = url.scheme() == "https";
-        let proxy =
-            self.egress.parsed_proxy().map_err(|message| ConnectError::Proxy(message.to_string()))?;
-        let addresses = match self.resolve_allowed(url, url.port_or_known_default().unwrap_or(443)).await {
-            // Let the proxy resolve the name, because public names often don't resolve on hosts
-            // behind a proxy.
-            Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
-                if proxy.is_some()
-                    && !self.egress.bypasses_proxy(host, &[])
-                    && (self.url_source == UrlSource::Operator
-                        || (self.url_source == UrlSource::Editor && is_tls)) =>
-            {
-                Vec::new()
-            }
-            addresses => addresses?,
-        };
+        let proxy = self
+            .egress
+            .parsed_proxy()
+            .map_err(|message| ConnectError::Proxy(message.to_string()))?;
+        let addresses =
+            match self.resolve_allowed(url, url.port_or_known_default().unwrap_or(443)).await {
+                // Let the proxy resolve the name, because public names often don't resolve on hosts
+                // behind a proxy.
+                Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
+                    if proxy.is_some()
+                        && !self.egress.bypasses_proxy(host, &[])
+                        && (self.url_source == UrlSource::Operator
+                            || (self.url_source == UrlSource::Editor && is_tls)) =>
+                {
+                    Vec::new()
+                }
+                addresses => addresses?,
+            };
         if !is_tls {
             self.require_allowlisted(&addresses)?;
         }
 
         let ips: Vec<IpAddr> = addresses.iter().map(SocketAddr::ip).collect();
-        let may_show_response = !ips.is_empty() && EgressPolicy::default().check_addresses(&ips).is_ok();
+        let may_show_response =
+            !ips.is_empty() && EgressPolicy::default().check_addresses(&ips).is_ok();
         // Bypass the proxy for an operator's loopback server, such as Vault Agent, so that the
         // proxy never sees its token.
-        let is_local =
-            self.url_source == UrlSource::Operator && ips.iter().any(|ip| ip.to_canonical().is_loopback());
+        let is_local = self.url_source == UrlSource::Operator
+            && ips.iter().any(|ip| ip.to_canonical().is_loopback());
 
         let (stream, proxy_authorization): (Box<dyn Stream>, _) =
             match proxy.filter(|_| !is_local && !self.egress.bypasses_proxy(host, &ips)) {
                 None => (Box::new(connect_any(&addresses).await?), None),
                 Some(proxy) if is_tls => (self.open_tunnel(&proxy, url).await?, None),
-                Some(proxy) => {
-                    (self.connect_to_proxy(&proxy).await?, Some(authorization(&proxy).unwrap_or_default()))
-                }
+                Some(proxy) => (
+                    self.connect_to_proxy(&proxy).await?,
+                    Some(authorization(&proxy).unwrap_or_default()),
+                ),
             };
 
         let stream = if is_tls { Box::new(self.start_tls(host, stream).await?) } else { stream };
@@ -180,7 +185,11 @@ impl Connector {
 
     /// Opens a plain TCP connection to the URL's host, regardless of its scheme. The caller may
     /// upgrade it to TLS later.
-    pub(super) async fn connect_tcp(&self, url: &Url, port: u16) -> Result<TcpStream, ConnectError> {
+    pub(super) async fn connect_tcp(
+        &self,
+        url: &Url,
+        port: u16,
+    ) -> Result<TcpStream, ConnectError> {
         connect_any(&self.resolve_allowed(url, port).await?).await
     }
 
@@ -193,11 +202,13 @@ impl Connector {
         let bare_host = host.trim_start_matches('[').trim_end_matches(']').trim_end_matches('.');
         let name = ServerName::try_from(bare_host.to_owned())?;
         let tls = self.tls.connect(name, tcp).await;
-        tls.map_err(|error| if is_untrusted(&error) {
-ConnectError::Untrusted(host.to_owned())
-} else {
-ConnectError::Tls(host.to_owned(), error)
-})
+        tls.map_err(|error| {
+            if is_untrusted(&error) {
+                ConnectError::Untrusted(host.to_owned())
+            } else {
+                ConnectError::Tls(host.to_owned(), error)
+            }
+        })
     }
 
     /// Returns the trusted CAs, for libraries that perform their own TLS handshake.
@@ -218,7 +229,8 @@ ConnectError::Tls(host.to_owned(), error)
     }
 
     fn require_allowlisted(&self, addresses: &[SocketAddr]) -> Result<(), ConnectError> {
-        let is_allowlisted = |address: IpAddr| self.policy.allow.iter().any(|net| net.contains(address));
+        let is_allowlisted =
+            |address: IpAddr| self.policy.allow.iter().any(|net| net.contains(address));
         match addresses.iter().find(|address| !is_allowlisted(address.ip())) {
             Some(address) => Err(ConnectError::PlainHttpNotAllowed(address.ip())),
             None => Ok(()),
@@ -253,7 +265,8 @@ async fn resolve(name: String) -> Result<Vec<IpAddr>, ConnectError> {
 /// Tries the first few addresses in order, dividing the connect timeout equally among them.
 async fn connect_any(addresses: &[SocketAddr]) -> Result<TcpStream, ConnectError> {
     let candidates = &addresses[..addresses.len().min(MAX_CONNECT_ADDRESSES)];
-    let timeout_per_address = DELIVERY_CONNECT_TIMEOUT / u32::try_from(candidates.len().max(1)).unwrap_or(1);
+    let timeout_per_address =
+        DELIVERY_CONNECT_TIMEOUT / u32::try_from(candidates.len().max(1)).unwrap_or(1);
 
     let mut last_error = ConnectError::NoAddress(String::new());
     for address in candidates {

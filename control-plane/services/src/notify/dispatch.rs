@@ -175,7 +175,10 @@ impl Notifier {
         self.stalls.record_response(now, self.timings.lease);
         let mut due = deliveries::due_channels(&mut tx, now, limits::MAX_CHANNELS_PER_POLL).await?;
         let monotonic = clock::monotonic();
-        if self.metrics_updated_at.is_none_or(|updated_at| monotonic - updated_at >= limits::OUTBOX_METRICS_INTERVAL) {
+        if self
+            .metrics_updated_at
+            .is_none_or(|updated_at| monotonic - updated_at >= limits::OUTBOX_METRICS_INTERVAL)
+        {
             let (pending, dead) = deliveries::count_pending_and_dead(&mut tx).await?;
             self.shared.metrics.deliveries_pending.set(pending);
             self.shared.metrics.deliveries_dead.set(dead);
@@ -228,9 +231,15 @@ impl Notifier {
             return tx.commit().await;
         };
 
-        let concurrency = if channel.failing_since.is_some() { 1 } else { limits::MAX_CONCURRENT_CHANNEL_DELIVERIES };
+        let concurrency = if channel.failing_since.is_some() {
+            1
+        } else {
+            limits::MAX_CONCURRENT_CHANNEL_DELIVERIES
+        };
         let concurrency = concurrency.min(channel.kind().info().max_connections);
-        let capacity = concurrency.min(limits::MAX_CONCURRENT_DELIVERIES - self.running.len() + in_flight).saturating_sub(in_flight);
+        let capacity = concurrency
+            .min(limits::MAX_CONCURRENT_DELIVERIES - self.running.len() + in_flight)
+            .saturating_sub(in_flight);
         if capacity == 0 {
             return Ok(());
         }
@@ -248,7 +257,13 @@ impl Notifier {
         let recipients = channel.config.recipients();
         for claimed in deliveries::claim(&mut tx, &claim).await? {
             if !recipients.contains(&claimed.delivery.recipient) {
-                deliveries::finish_attempt(&mut tx, &claimed, &recipient_removed_outcome(&claimed), now).await?;
+                deliveries::finish_attempt(
+                    &mut tx,
+                    &claimed,
+                    &recipient_removed_outcome(&claimed),
+                    now,
+                )
+                .await?;
                 continue;
             }
             inputs.push(attempt::load_input(&mut tx, self.shared.spans.get(), claimed, now).await?);

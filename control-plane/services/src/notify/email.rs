@@ -15,8 +15,8 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpServer;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{AttemptResult, OutgoingMessage};
-use message::BuildEmailError;
 use lettre::message::{Mailbox, Message, MultiPart};
+use message::BuildEmailError;
 use oauth::OauthTokenCache;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,7 +24,8 @@ use tokio::sync::Semaphore;
 
 /// SMTP connection permits shared by all senders in the process, keyed by server address and
 /// connection limit.
-static CONNECTION_PERMITS: Mutex<BTreeMap<(String, u32), Arc<ConnectionPermits>>> = Mutex::new(BTreeMap::new());
+static CONNECTION_PERMITS: Mutex<BTreeMap<(String, u32), Arc<ConnectionPermits>>> =
+    Mutex::new(BTreeMap::new());
 
 #[derive(Debug)]
 struct ConnectionPermits {
@@ -56,8 +57,9 @@ impl EmailSender {
         let server = SmtpServer::parse(mail.smtp_url.expose()).map_err(NotifyError::SmtpUrl)?;
         let key = (format!("{}:{}", server.host(), server.port), mail.connections);
         let mut by_server = CONNECTION_PERMITS.lock().unwrap_or_else(PoisonError::into_inner);
-        let permits =
-            by_server.entry(key).or_insert_with(|| Arc::new(ConnectionPermits::new(mail.connections as usize)));
+        let permits = by_server
+            .entry(key)
+            .or_insert_with(|| Arc::new(ConnectionPermits::new(mail.connections as usize)));
 
         Ok(Self {
             connector: connector.for_operator(),
@@ -68,7 +70,11 @@ impl EmailSender {
         })
     }
 
-    pub(super) async fn send(&self, outgoing: &OutgoingMessage, progress: &SendProgress) -> AttemptResult {
+    pub(super) async fn send(
+        &self,
+        outgoing: &OutgoingMessage,
+        progress: &SendProgress,
+    ) -> AttemptResult {
         let message = message::build_email(outgoing, &self.from);
         self.deliver(message, outgoing.subscription.is_none(), progress).await
     }
@@ -79,7 +85,8 @@ impl EmailSender {
         headers: (DeliveryId, &str, &str),
         body: MultiPart,
     ) -> AttemptResult {
-        let message = message::base_builder(headers, &self.from).and_then(|builder| Ok(builder.multipart(body)?));
+        let message = message::base_builder(headers, &self.from)
+            .and_then(|builder| Ok(builder.multipart(body)?));
         self.deliver(message, false, &SendProgress::default()).await
     }
 
@@ -95,11 +102,7 @@ impl EmailSender {
             Err(error) => return failed(format!("no message: {error}")),
         };
 
-        let _bulk_permit = if is_urgent {
-None
-} else {
-Some(self.permits.bulk.acquire().await)
-};
+        let _bulk_permit = if is_urgent { None } else { Some(self.permits.bulk.acquire().await) };
         let _permit = self.permits.total.acquire().await;
 
         let login = match self.credentials().await {

@@ -8,7 +8,10 @@ use super::config::DecryptedChannel;
 use super::connect::{Connection, Connector};
 use super::pool::{ConnectionPool, HttpConnection};
 use super::sender::SendProgress;
-use crate::limits::{CHANNEL_TEST_TIMEOUT, MAX_DELIVERY_ERROR_CHARS, MAX_FETCH_RESPONSE_BYTES, MAX_RECEIVER_RESPONSE_BYTES};
+use crate::limits::{
+    CHANNEL_TEST_TIMEOUT, MAX_DELIVERY_ERROR_CHARS, MAX_FETCH_RESPONSE_BYTES,
+    MAX_RECEIVER_RESPONSE_BYTES,
+};
 use crate::shared::Shared;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -21,7 +24,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Secret;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{
-    AttemptResult, ChannelConfig, HttpResponse, HttpRequest, OutgoingMessage, redact_response,
+    AttemptResult, ChannelConfig, HttpRequest, HttpResponse, OutgoingMessage, redact_response,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_logging::debug;
@@ -71,8 +74,11 @@ async fn poll_receipt(
     request: HttpRequest,
 ) -> AttemptResult {
     loop {
-        let response = round_trip(connector, channel, id, request.clone(), &SendProgress::default()).await;
-        if let Some(result) = response.ok().and_then(|response| channel.config.classify_receipt(&response)) {
+        let response =
+            round_trip(connector, channel, id, request.clone(), &SendProgress::default()).await;
+        if let Some(result) =
+            response.ok().and_then(|response| channel.config.classify_receipt(&response))
+        {
             return result;
         }
         tokio::time::sleep(RECEIPT_POLL_INTERVAL).await;
@@ -100,8 +106,8 @@ async fn round_trip(
     request: HttpRequest,
     progress: &SendProgress,
 ) -> Result<HttpResponse, AttemptResult> {
-    let url =
-        parse_url(&request.url).map_err(|error| retryable_failure(format!("the channel's url {error}")))?;
+    let url = parse_url(&request.url)
+        .map_err(|error| retryable_failure(format!("the channel's url {error}")))?;
     let request = build_request(&url, channel, id, request)
         .map_err(|error| retryable_failure(format!("no request: {error}")))?;
 
@@ -111,23 +117,26 @@ async fn round_trip(
     if let Some(mut connection) = pool.take(&origin) {
         progress.mark_sent();
         match connection.send(&url, request.clone()).await {
-            Ok(response) => return Ok(read_and_release(response, channel, connection, (pool, origin)).await),
+            Ok(response) => {
+                return Ok(read_and_release(response, channel, connection, (pool, origin)).await);
+            }
             // The receiver may have just closed the pooled connection, so resend the message with
             // the same ID on a new connection.
             Err(error) => may_have_arrived = !error.is_canceled(),
         }
     }
 
-    let mut connection =
-        connect(connector, &url, Some(progress)).await.map_err(|reason| if may_have_arrived {
-AttemptResult::Unknown { error: reason }
-} else {
-retryable_failure(reason)
-})?;
+    let mut connection = connect(connector, &url, Some(progress)).await.map_err(|reason| {
+        if may_have_arrived {
+            AttemptResult::Unknown { error: reason }
+        } else {
+            retryable_failure(reason)
+        }
+    })?;
     progress.mark_sent();
     let response = connection.send(&url, request).await;
-    let response =
-        response.map_err(|error| AttemptResult::Unknown { error: format!("no answer: {error}") })?;
+    let response = response
+        .map_err(|error| AttemptResult::Unknown { error: format!("no answer: {error}") })?;
     Ok(read_and_release(response, channel, connection, (pool, origin)).await)
 }
 
@@ -138,7 +147,8 @@ async fn read_and_release(
     connection: HttpConnection,
     (pool, origin): (&ConnectionPool, String),
 ) -> HttpResponse {
-    let (parsed, is_complete) = read_response(response, &channel.config, connection.may_show_response).await;
+    let (parsed, is_complete) =
+        read_response(response, &channel.config, connection.may_show_response).await;
     if is_complete {
         pool.put(origin, connection);
     }
@@ -181,17 +191,23 @@ pub async fn fetch_with(
     let url = parse_url(&request.uri().to_string())
         .map_err(|error| FetchError(format!("its URL {error}")))?;
     let (mut parts, body) = request.into_parts();
-    parts.uri = path_and_query(&url).parse().map_err(|_| FetchError("its URL has no path".to_owned()))?;
-    let host = host_header(&url).parse().map_err(|_| FetchError("its URL has no host".to_owned()))?;
+    parts.uri =
+        path_and_query(&url).parse().map_err(|_| FetchError("its URL has no path".to_owned()))?;
+    let host =
+        host_header(&url).parse().map_err(|_| FetchError("its URL has no host".to_owned()))?;
     parts.headers.insert(http::header::HOST, host);
     // Firewalls reject requests that have no `User-Agent`.
-    parts.headers.entry(http::header::USER_AGENT).or_insert(http::HeaderValue::from_static(USER_AGENT));
+    parts
+        .headers
+        .entry(http::header::USER_AGENT)
+        .or_insert(http::HeaderValue::from_static(USER_AGENT));
 
     let send_request = async {
         let mut connection = connect(connector, &url, None).await.map_err(FetchError)?;
         let request = http::Request::from_parts(parts, Full::new(Bytes::from(body)));
         let request_error = |error: hyper::Error| FetchError(format!("no answer: {error}"));
-        let (parts, body) = connection.send(&url, request).await.map_err(request_error)?.into_parts();
+        let (parts, body) =
+            connection.send(&url, request).await.map_err(request_error)?.into_parts();
         let body = Limited::new(body, MAX_FETCH_RESPONSE_BYTES).collect().await;
         let body = body.map_err(|error| FetchError(format!("no whole answer: {error}")))?;
         Ok(http::Response::from_parts(parts, body.to_bytes().to_vec()))
@@ -225,7 +241,12 @@ async fn connect(
             debug!(%error, "a receiver's connection ended with an error");
         }
     }));
-    Ok(HttpConnection { sender, _driver: driver, may_show_response, proxy_authorization: proxy_authorization.map(Secret::new) })
+    Ok(HttpConnection {
+        sender,
+        _driver: driver,
+        may_show_response,
+        proxy_authorization: proxy_authorization.map(Secret::new),
+    })
 }
 
 fn retryable_failure(reason: String) -> AttemptResult {
@@ -283,13 +304,14 @@ async fn read_response(
     }
 
     let (body, is_complete) = if status.is_success() && !config.needs_response_body() {
-// The body isn't needed, so only read what arrived with the headers.
-(String::new(), read_body(response.into_body()).now_or_never().is_some_and(|read| read.1))
-} else {
-read_body(response.into_body()).await
-};
+        // The body isn't needed, so only read what arrived with the headers.
+        (String::new(), read_body(response.into_body()).now_or_never().is_some_and(|read| read.1))
+    } else {
+        read_body(response.into_body()).await
+    };
 
-    let excerpt = super::attempt::to_single_line(&redact_response(config, &body), MAX_DELIVERY_ERROR_CHARS);
+    let excerpt =
+        super::attempt::to_single_line(&redact_response(config, &body), MAX_DELIVERY_ERROR_CHARS);
     if may_show_response && !excerpt.is_empty() {
         description = format!("{description}: {excerpt}");
     }
@@ -302,7 +324,8 @@ fn parse_retry_after(headers: &http::HeaderMap, wall: Timestamp) -> Option<Durat
     if let Ok(seconds) = text.parse::<u64>() {
         return Some(Duration::from_secs(seconds));
     }
-    let retry_at = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond();
+    let retry_at =
+        jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond();
     Some(Timestamp::from_millis(retry_at).saturating_since(wall).to_std())
 }
 

@@ -55,10 +55,13 @@ impl StallDetector {
     /// Records that the database responded at `now`, and detects any preceding stall.
     pub(super) fn record_response(&mut self, now: Timestamp, lease: Duration) {
         let lease_ms = to_millis(lease);
-        let stalled_at = self.last_response_at.replace(now).filter(|previous| now - *previous > lease_ms / 2);
+        let stalled_at =
+            self.last_response_at.replace(now).filter(|previous| now - *previous > lease_ms / 2);
         let Some(stalled_at) = stalled_at else { return };
 
-        self.own_leases_only = self.last_extended_all_at.is_some_and(|extended_at| now - extended_at < MIN_LEASE_EXTENSION_INTERVAL);
+        self.own_leases_only = self
+            .last_extended_all_at
+            .is_some_and(|extended_at| now - extended_at < MIN_LEASE_EXTENSION_INTERVAL);
         if !self.own_leases_only {
             self.last_extended_all_at = Some(now);
         }

@@ -23,9 +23,9 @@ mod connect;
 mod dispatch;
 mod email;
 mod http;
-mod pool;
 mod lease;
 mod outcomes;
+mod pool;
 mod reminders;
 mod report_email;
 mod secret;
@@ -36,13 +36,11 @@ mod subscribers;
 mod test_notice;
 mod watchdog;
 
-pub use account_mail::{
-    AccountEmailError, AccountEmail, send_account_email, spawn_account_email,
-};
+pub use account_mail::{AccountEmail, AccountEmailError, send_account_email, spawn_account_email};
 pub use actions::ActionTicket;
 pub use actions::action_links;
 pub use connect::{ConnectError, Connector};
-pub use dispatch::{Notifier, DeliveryTimings};
+pub use dispatch::{DeliveryTimings, Notifier};
 pub use http::{FetchError, fetch, fetch_with};
 pub use reminders::refresh_expiring_alerts;
 pub use report_email::ReportEmail;
@@ -51,8 +49,10 @@ pub use secret::{SecretError, SigningSecret};
 pub use sender::{NotifyError, SendProgress, Senders};
 pub use signing::rotate_signing_keys;
 pub use signing::{previous_keys_context, private_key_context};
-pub use subscribers::{UnsubscribeTicket, PendingSubscription, SubscribeError, send_confirmation_request};
-pub use test_notice::{TestError, RecipientTestResult, send_test};
+pub use subscribers::{
+    PendingSubscription, SubscribeError, UnsubscribeTicket, send_confirmation_request,
+};
+pub use test_notice::{RecipientTestResult, TestError, send_test};
 
 use crate::shared::Shared;
 use futures_util::future::BoxFuture;
@@ -71,7 +71,8 @@ pub fn run(
         let watchdog_task = watchdog::run(shared.clone(), cancel.clone());
         let reminder_task = reminders::run(shared.clone(), cancel.clone());
         let subscriber_task = subscribers::run(shared.clone(), cancel.clone());
-        let notifier = Notifier::new(shared, senders, DeliveryTimings::default()).with_settings_updates(settings);
+        let notifier = Notifier::new(shared, senders, DeliveryTimings::default())
+            .with_settings_updates(settings);
         tokio::join!(notifier.run(cancel), watchdog_task, reminder_task, subscriber_task);
         Ok(())
     })

@@ -5,7 +5,9 @@ use super::attempt::{error_chain, to_single_line};
 use crate::limits::MAX_DELIVERY_ERROR_CHARS;
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::notification::{DeliveryUpdate, AttemptResult, NextStep, plan_after_attempt};
+use hyperverge_control_core::notification::{
+    AttemptResult, DeliveryUpdate, NextStep, plan_after_attempt,
+};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::deliveries::{self, ClaimedDelivery};
 use hyperverge_control_store::{StoreError, channels};
@@ -71,11 +73,10 @@ impl OutcomeRecorder {
             Err(_) if outcomes.len() > 1 => {
                 let mut results = Vec::with_capacity(outcomes.len());
                 for single in outcomes.chunks(1) {
-                    results.push(
-                        commit(shared, single)
-                            .await
-                            .map_or_else(|error| log_commit_failure(single, &error), |mut committed| committed.pop()),
-                    );
+                    results.push(commit(shared, single).await.map_or_else(
+                        |error| log_commit_failure(single, &error),
+                        |mut committed| committed.pop(),
+                    ));
                 }
                 results
             }
@@ -107,8 +108,10 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOut
         let Outcome { claimed, result, .. } = outcome;
         let attempts = claimed.delivery.attempts;
         let rng = &mut clock::rng();
-        let mut decision = plan_after_attempt(attempts, claimed.prior_outcome_unknown, result.clone(), now, rng);
-        decision.error = decision.error.map(|reason| to_single_line(&reason, MAX_DELIVERY_ERROR_CHARS));
+        let mut decision =
+            plan_after_attempt(attempts, claimed.prior_outcome_unknown, result.clone(), now, rng);
+        decision.error =
+            decision.error.map(|reason| to_single_line(&reason, MAX_DELIVERY_ERROR_CHARS));
         decision
     };
     let decisions: Vec<(&Outcome, DeliveryUpdate)> =
@@ -116,7 +119,8 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOut
 
     let is_delivered = |decision: &DeliveryUpdate| decision.next == NextStep::Delivered;
     let delivered = decisions.iter().filter(|(_, decision)| is_delivered(decision));
-    let delivered: Vec<&ClaimedDelivery> = delivered.map(|(outcome, _)| &*outcome.claimed).collect();
+    let delivered: Vec<&ClaimedDelivery> =
+        delivered.map(|(outcome, _)| &*outcome.claimed).collect();
     let finished_ids = deliveries::mark_delivered(&mut tx, &delivered, now).await?;
 
     let mut recorded = Vec::with_capacity(outcomes.len());
@@ -125,10 +129,10 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOut
         let claimed = &outcome.claimed;
         let delivery = &outcome.claimed.delivery;
         let holds_lease = if is_delivered(&decision) {
-finished_ids.contains(&delivery.id)
-} else {
-deliveries::finish_attempt(&mut tx, claimed, &decision, now).await?
-};
+            finished_ids.contains(&delivery.id)
+        } else {
+            deliveries::finish_attempt(&mut tx, claimed, &decision, now).await?
+        };
         if !holds_lease {
             recorded.push(None);
             continue;

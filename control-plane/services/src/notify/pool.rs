@@ -60,7 +60,8 @@ impl ConnectionPool {
     /// Removes and returns an idle connection to `origin`, if available.
     pub(super) fn take(&self, origin: &str) -> Option<HttpConnection> {
         let mut connections = self.lock_and_prune();
-        let is_usable = |idle: &IdleConnection| idle.origin == origin && idle.connection.sender.is_ready();
+        let is_usable =
+            |idle: &IdleConnection| idle.origin == origin && idle.connection.sender.is_ready();
         let index = connections.iter().position(is_usable)?;
         Some(connections.swap_remove(index).connection)
     }
@@ -85,7 +86,9 @@ impl ConnectionPool {
     fn lock_and_prune(&self) -> MutexGuard<'_, Vec<IdleConnection>> {
         let mut connections = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = clock::monotonic();
-        connections.retain(|idle| now - idle.idle_since < IDLE_CONNECTION_TIMEOUT && !idle.connection.sender.is_closed());
+        connections.retain(|idle| {
+            now - idle.idle_since < IDLE_CONNECTION_TIMEOUT && !idle.connection.sender.is_closed()
+        });
         connections
     }
 }

@@ -40,8 +40,12 @@ pub async fn refresh_expiring_alerts(shared: &Shared) -> Result<(), StoreError> 
                 continue;
             }
             let since = now.saturating_sub(RECENTLY_RESOLVED);
-            let references = deliveries::list_provider_references(&mut tx, organisation, channel.id, since).await?;
-            let Ok(decrypted) = DecryptedChannel::decrypt(&shared.keys, &channel, now) else { continue };
+            let references =
+                deliveries::list_provider_references(&mut tx, organisation, channel.id, since)
+                    .await?;
+            let Ok(decrypted) = DecryptedChannel::decrypt(&shared.keys, &channel, now) else {
+                continue;
+            };
             if let Some(request) = decrypted.config.refresh_request(references, now) {
                 requests.push((channel.name, decrypted, request));
             }

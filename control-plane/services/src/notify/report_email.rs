@@ -37,7 +37,11 @@ impl ReportEmail {
     }
 
     /// Makes a single attempt to send the report to the recipient of `queued`.
-    pub async fn send(&self, shared: &Shared, queued: &QueuedEmail) -> anyhow::Result<AttemptResult> {
+    pub async fn send(
+        &self,
+        shared: &Shared,
+        queued: &QueuedEmail,
+    ) -> anyhow::Result<AttemptResult> {
         let summary =
             MultiPart::alternative_plain_html(self.text.clone(), self.summary_html.clone());
         let mut body = MultiPart::mixed().multipart(summary);
@@ -48,6 +52,9 @@ impl ReportEmail {
         }
 
         let senders = Senders::new(&shared.settings(), shared.roots())?;
-        Ok(senders.email().send_multipart((queued.id, &queued.recipient, &self.subject), body).await)
+        Ok(senders
+            .email()
+            .send_multipart((queued.id, &queued.recipient, &self.subject), body)
+            .await)
     }
 }

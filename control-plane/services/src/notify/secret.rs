@@ -5,7 +5,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyperverge_control_base::keys::{Keys, DecryptError};
+use hyperverge_control_base::keys::{DecryptError, Keys};
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_store::channels::Channel;
 use rand::{CryptoRng, RngExt};

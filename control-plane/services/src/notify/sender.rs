@@ -95,7 +95,11 @@ impl Senders {
     }
 
     /// Sends an email that isn't associated with a channel.
-    pub(super) async fn send_email(&self, outgoing: &OutgoingMessage, progress: &SendProgress) -> AttemptResult {
+    pub(super) async fn send_email(
+        &self,
+        outgoing: &OutgoingMessage,
+        progress: &SendProgress,
+    ) -> AttemptResult {
         self.email.send(outgoing, progress).await
     }
 
@@ -109,7 +113,9 @@ impl Senders {
     ) -> AttemptResult {
         match channel.config.payload(outgoing) {
             Payload::Http(mut request) => {
-                request.headers.extend(trace.map(|context| (TRACEPARENT.to_owned(), context.traceparent())));
+                request
+                    .headers
+                    .extend(trace.map(|context| (TRACEPARENT.to_owned(), context.traceparent())));
                 http::deliver(&self.connector, channel, outgoing, request, progress).await
             }
             // Box the future, so that the large SMTP session state isn't embedded in every attempt.
@@ -119,7 +125,11 @@ impl Senders {
 
     /// Edits the incident's original message after `outgoing` has been delivered, if the channel
     /// supports that.
-    pub(super) async fn update_original_message(&self, channel: &DecryptedChannel, outgoing: &OutgoingMessage) {
+    pub(super) async fn update_original_message(
+        &self,
+        channel: &DecryptedChannel,
+        outgoing: &OutgoingMessage,
+    ) {
         let Some(request) = channel.config.follow_up_request(outgoing) else { return };
         let progress = SendProgress::default();
         let update = http::send(&self.connector, channel, outgoing.id, request, &progress);

@@ -41,7 +41,8 @@ impl SigningKeys {
         let mut key_sets = vec![decrypt_current_keys(keys, channel)?];
         let signing = &channel.signing;
         let previous = signing.sealed_previous.as_ref();
-        if let Some(ciphertext) = previous.filter(|_| signing.previous_until.is_some_and(|expires_at| now < expires_at))
+        if let Some(ciphertext) =
+            previous.filter(|_| signing.previous_until.is_some_and(|expires_at| now < expires_at))
         {
             let context = previous_keys_context(channel.organisation_id, channel.id);
             let json = keys.decrypt(context.as_bytes(), ciphertext)?;
@@ -99,8 +100,9 @@ fn decrypt_current_keys(keys: &Keys, channel: &Channel) -> Result<KeySet, Secret
     let id = channel.id;
     let decrypt = |context: String, ciphertext: &[u8]| keys.decrypt(context.as_bytes(), ciphertext);
     let signer = channel.signing.sealed_signer.as_ref();
-    let signer =
-        signer.map(|ciphertext| decrypt(private_key_context(organisation, id), ciphertext)).transpose()?;
+    let signer = signer
+        .map(|ciphertext| decrypt(private_key_context(organisation, id), ciphertext))
+        .transpose()?;
     Ok(KeySet {
         secret: decrypt(signing_secret_context(organisation, id), encrypted_secret)?,
         signer: signer.and_then(|seed| seed.try_into().ok()),

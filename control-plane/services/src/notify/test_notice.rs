@@ -33,7 +33,10 @@ pub struct RecipientTestResult {
 }
 
 /// Sends a test message to each recipient of `channel` and waits for the results.
-pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<RecipientTestResult>, TestError> {
+pub async fn send_test(
+    shared: &Shared,
+    channel: &Channel,
+) -> Result<Vec<RecipientTestResult>, TestError> {
     let _permit = shared.channel_test_permits.try_acquire().map_err(|_| TestError::Busy)?;
     let senders = Senders::new(&shared.settings(), shared.roots())?;
 
@@ -42,7 +45,8 @@ pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<Recipie
         async move {
             let progress = SendProgress::default();
             let result = send_to_recipient(shared, senders, channel, &recipient, &progress).await;
-            let error = result.error().map(|message| to_single_line(message, MAX_DELIVERY_ERROR_CHARS));
+            let error =
+                result.error().map(|message| to_single_line(message, MAX_DELIVERY_ERROR_CHARS));
             RecipientTestResult {
                 recipient,
                 accepted: error.is_none(),

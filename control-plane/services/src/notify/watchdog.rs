@@ -45,7 +45,8 @@ async fn ping_if_healthy(shared: &Shared) -> Result<(), String> {
         return Ok(());
     }
 
-    let health = load_pipeline_health(shared).await.map_err(|error| format!("the database: {error}"))?;
+    let health =
+        load_pipeline_health(shared).await.map_err(|error| format!("the database: {error}"))?;
     if let Some(reason) = stall_reason(&health) {
         return Err(reason.to_owned());
     }
@@ -70,5 +71,8 @@ async fn load_pipeline_health(shared: &Shared) -> Result<PipelineHealth, StoreEr
 
     let last_success = &shared.metrics.task_last_success_timestamp_seconds;
     let sent_at = last_success.with_label_values(&["delivery"]).get() * 1_000.0;
-    Ok(PipelineHealth { outbox_age: clock::wall() - Timestamp::from_millis(sent_at as i64), ..health })
+    Ok(PipelineHealth {
+        outbox_age: clock::wall() - Timestamp::from_millis(sent_at as i64),
+        ..health
+    })
 }

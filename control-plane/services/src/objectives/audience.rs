@@ -65,9 +65,15 @@ impl<'a> Audience<'a> {
         let stored = incidents::get_many(tx, organisation, ids.clone()).await?;
         // An outage suppressed by a parent monitor is listed in the parent's alert, so look up that
         // alert too.
-        let group_ids = stored.iter().filter(|incident| !incident.paged).filter_map(|incident| incident.group_id).collect();
-        let alerting_groups =
-            groups::get_many(tx, organisation, group_ids).await?.into_iter().filter(|group| !group.quiet);
+        let group_ids = stored
+            .iter()
+            .filter(|incident| !incident.paged)
+            .filter_map(|incident| incident.group_id)
+            .collect();
+        let alerting_groups = groups::get_many(tx, organisation, group_ids)
+            .await?
+            .into_iter()
+            .filter(|group| !group.quiet);
         let lead_by_group: BTreeMap<GroupId, IncidentId> =
             alerting_groups.map(|group| (group.id, group.lead_incident_id)).collect();
         let receptions = alerts::load_delivery_statuses(
@@ -81,27 +87,37 @@ impl<'a> Audience<'a> {
         let incidents_by_id: BTreeMap<IncidentId, Incident> =
             stored.into_iter().map(|incident| (incident.id, incident)).collect();
 
-        for (monitor, outage) in
-            outages.iter_mut().flat_map(|(id, monitor_outages)| monitor_outages.iter_mut().map(move |outage| (id, outage)))
-        {
-            let Some(incident) = incidents_by_id.get(&outage.id).filter(|incident| !incident.has_legacy_announcement())
+        for (monitor, outage) in outages.iter_mut().flat_map(|(id, monitor_outages)| {
+            monitor_outages.iter_mut().map(move |outage| (id, outage))
+        }) {
+            let Some(incident) = incidents_by_id
+                .get(&outage.id)
+                .filter(|incident| !incident.has_legacy_announcement())
             else {
                 continue;
             };
 
-            let lead_id = incident.group_id.and_then(|id| lead_by_group.get(&id)).unwrap_or(&incident.id);
+            let lead_id =
+                incident.group_id.and_then(|id| lead_by_group.get(&id)).unwrap_or(&incident.id);
             let mut status_by_channel = receptions.get(lead_id).cloned().unwrap_or_default();
             if outage.is_open
                 && let Some(spec) = specs.get(monitor)
             {
-                for channel in self.recipients.resolve(&spec.notify, &incident.match_attributes(Some(&spec.labels)))
+                for channel in self
+                    .recipients
+                    .resolve(&spec.notify, &incident.match_attributes(Some(&spec.labels)))
                 {
                     status_by_channel.entry(channel).or_insert(AlertDeliveryStatus::Pending);
                 }
             }
 
-            let was_notified = |id: &&ChannelId| status_by_channel.get(id).is_some_and(|status| *status != AlertDeliveryStatus::Failed);
-            let notified: Vec<ChannelId> = self.channels.iter().filter(was_notified).copied().collect();
+            let was_notified = |id: &&ChannelId| {
+                status_by_channel
+                    .get(id)
+                    .is_some_and(|status| *status != AlertDeliveryStatus::Failed)
+            };
+            let notified: Vec<ChannelId> =
+                self.channels.iter().filter(was_notified).copied().collect();
             outage.is_notified = !notified.is_empty() && notified.len() == self.channels.len();
             if !outage.is_notified {
                 self.notified_channels.extend(notified);

@@ -12,7 +12,7 @@ use hyperverge_control_core::objective::{MemberHistory, ObjectiveHistory, Object
 use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::slow_days::SlowDayKey;
-use hyperverge_control_store::{Store, StoreError, uptime_history, suppressions};
+use hyperverge_control_store::{Store, StoreError, suppressions, uptime_history};
 use std::ops::Range;
 
 /// Loads the combined history of an SLO's `members` within `range`.
@@ -31,11 +31,13 @@ pub async fn load_history(
         let ids = Vec::from_iter(batch.iter().map(|member| member.monitor.id));
         let mut tx = store.read().await?;
         let mut histories = uptime_history::load(&mut tx, organisation, &ids, range).await?;
-        let mut incidents = uptime_history::outage_incidents(&mut tx, organisation, &ids, &recent).await?;
+        let mut incidents =
+            uptime_history::outage_incidents(&mut tx, organisation, &ids, &recent).await?;
         if let Some(audience) = &mut audience {
             audience.mark_notified(&mut tx, organisation, &mut incidents).await?;
         }
-        let mut suppressed = suppressions::suppressed_periods(&mut tx, organisation, ids, &recent).await?;
+        let mut suppressed =
+            suppressions::suppressed_periods(&mut tx, organisation, ids, &recent).await?;
         drop(tx);
 
         let mut parts = vec![combined];

@@ -23,7 +23,8 @@ pub(super) async fn load_timeline(
     let now = tx.now().await?;
     let days = day_of(range.start)..=day_of(range.end - TimeDelta::MILLISECOND);
     let revisions = history::load_revisions(&mut tx, key.organisation, key.monitor, now).await?;
-    let policies = revisions.iter().map(|revision| SlowPolicy::from_spec(&revision.spec, revision.created_at));
+    let policies =
+        revisions.iter().map(|revision| SlowPolicy::from_spec(&revision.spec, revision.created_at));
     let Some(rule) = SlowRule::new(key.limit, policies.collect()) else {
         return Ok(Timeline::default());
     };
@@ -45,7 +46,8 @@ pub(super) async fn load_timeline(
     }
     drop(tx);
 
-    let completed_count = recalculated.partition_point(|entry| day_range(entry.day).end + rule.margin() <= now);
+    let completed_count =
+        recalculated.partition_point(|entry| day_range(entry.day).end + rule.margin() <= now);
     if completed_count > 0 {
         let mut tx = store.begin().await?;
         for day in &recalculated[..completed_count] {
@@ -71,11 +73,14 @@ async fn calculate_days(
     let query_range = first.start - rule.margin()..last.end + rule.margin();
     let mut regions = Vec::new();
     for series in series::list_for_monitor(tx, key.organisation, key.monitor, None).await? {
-        regions
-            .push(rule.region_timeline(&durations::load_timings(tx, series.id, &query_range).await?, now.min(query_range.end)));
+        regions.push(rule.region_timeline(
+            &durations::load_timings(tx, series.id, &query_range).await?,
+            now.min(query_range.end),
+        ));
     }
 
-    let combined = rule.monitor_timeline(regions, &(first.start..last.end.min(now + TimeDelta::MILLISECOND)));
+    let combined =
+        rule.monitor_timeline(regions, &(first.start..last.end.min(now + TimeDelta::MILLISECOND)));
     let to_slow_day =
         |&(day, checks)| SlowDay { day, checks, timeline: combined.restrict_to(&[day_range(day)]) };
     Ok(days.iter().map(to_slow_day).collect())

@@ -7,7 +7,9 @@ use super::model::{Report, ReportCorrection, ReportDay, ReportGroup, ReportMonit
 use crate::limits::{MAX_DEFAULT_REPORT_GROUPS, MAX_REPORT_GROUPS, MAX_REPORT_OUTAGES};
 use hyperverge_api_types::Timestamp as ApiTimestamp;
 use hyperverge_control_core::ids::CorrectionId;
-use hyperverge_control_core::report::{ReportTotals, select_group_labels, count_label_values, list_outages};
+use hyperverge_control_core::report::{
+    ReportTotals, count_label_values, list_outages, select_group_labels,
+};
 use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::series::Histogram;
 use hyperverge_control_core::time::Timestamp;
@@ -41,7 +43,9 @@ impl<'a> ReportBuilder<'a> {
     ) -> Result<Self, FieldProblem> {
         let value_counts = count_label_values(members);
         let labels = match request.group_by.as_deref() {
-            Some(label) if value_counts.get(label).is_some_and(|count| *count > MAX_REPORT_GROUPS) => {
+            Some(label)
+                if value_counts.get(label).is_some_and(|count| *count > MAX_REPORT_GROUPS) =>
+            {
                 return Err(FieldProblem::new(
                     "group_by",
                     format!("must be a label with at most {MAX_REPORT_GROUPS} values"),
@@ -133,7 +137,10 @@ impl<'a> ReportBuilder<'a> {
                     monitors: Vec::new(),
                     places: Vec::new(),
                 };
-                let row = self.corrections.entry((correction.time.start, correction.id)).or_insert_with(new_row);
+                let row = self
+                    .corrections
+                    .entry((correction.time.start, correction.id))
+                    .or_insert_with(new_row);
                 row.monitors.push(name.clone());
                 row.places.push(monitor_index);
             }
@@ -178,7 +185,9 @@ impl<'a> ReportBuilder<'a> {
 
 fn add_to_tally(sum: &mut ReportTotals, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
     sum.add_monitor(&monitor.history, &monitor.incidents, times);
-    let checks_in_range =
-        monitor.checks.iter().filter(|checks| times.iter().any(|time| time.contains(&checks.starts_at)));
+    let checks_in_range = monitor
+        .checks
+        .iter()
+        .filter(|checks| times.iter().any(|time| time.contains(&checks.starts_at)));
     checks_in_range.for_each(|checks| sum.checks.merge(&checks.histogram));
 }

@@ -49,12 +49,17 @@ pub fn render_csv(report: &Report, table: CsvTable) -> String {
             &format!("label,value,monitors,{STATS_COLUMNS},{CHECK_COLUMNS}"),
             report.labels.iter().map(group_row),
         ),
-        CsvTable::Regions => {
-            render_table(&format!("monitor,region,{CHECK_COLUMNS}"), report.monitors.iter().flat_map(region_rows))
+        CsvTable::Regions => render_table(
+            &format!("monitor,region,{CHECK_COLUMNS}"),
+            report.monitors.iter().flat_map(region_rows),
+        ),
+        CsvTable::Objectives => {
+            render_table(OBJECTIVE_COLUMNS, report.objectives.iter().map(objective_row))
         }
-        CsvTable::Objectives => render_table(OBJECTIVE_COLUMNS, report.objectives.iter().map(objective_row)),
         CsvTable::Outages => render_table(OUTAGE_COLUMNS, report.outages.iter().map(outage_row)),
-        CsvTable::Corrections => render_table(CORRECTION_COLUMNS, report.corrections.iter().map(correction_row)),
+        CsvTable::Corrections => {
+            render_table(CORRECTION_COLUMNS, report.corrections.iter().map(correction_row))
+        }
     }
 }
 
@@ -94,14 +99,17 @@ fn group_row(row: &ReportGroup) -> Vec<String> {
 }
 
 fn region_rows(monitor: &ReportMonitor) -> impl Iterator<Item = Vec<String>> {
-    monitor.regions.iter().map(|row| vec![escape_csv_cell(&monitor.name), escape_csv_cell(&row.region), check_cells(&row.checks)])
+    monitor.regions.iter().map(|row| {
+        vec![escape_csv_cell(&monitor.name), escape_csv_cell(&row.region), check_cells(&row.checks)]
+    })
 }
 
 fn objective_row(row: &ReportObjective) -> Vec<String> {
     let budget = &row.budget;
     let ratios = number_cells([Some(row.target), budget.achieved, budget.measured, budget.left]);
-    let seconds =
-        number_cells([budget.allowed_seconds, budget.bad_seconds, budget.unknown_seconds].map(Some));
+    let seconds = number_cells(
+        [budget.allowed_seconds, budget.bad_seconds, budget.unknown_seconds].map(Some),
+    );
     vec![
         escape_csv_cell(&row.name),
         optional_cell(&row.title),
@@ -115,8 +123,11 @@ fn objective_row(row: &ReportObjective) -> Vec<String> {
 fn outage_row(row: &ReportOutage) -> Vec<String> {
     let start = optional_cell(&Some(row.started_at));
     let end = optional_cell(&row.ended_at);
-    let seconds =
-        number_cells([Some(row.counted_seconds), row.seconds_to_acknowledge, row.seconds_to_recover]);
+    let seconds = number_cells([
+        Some(row.counted_seconds),
+        row.seconds_to_acknowledge,
+        row.seconds_to_recover,
+    ]);
     vec![
         escape_csv_cell(&row.monitor),
         start,
@@ -130,7 +141,13 @@ fn outage_row(row: &ReportOutage) -> Vec<String> {
 
 fn correction_row(ReportCorrection { span, monitors, .. }: &ReportCorrection) -> Vec<String> {
     let [start, end] = [span.starts_at, span.ends_at].map(|at| optional_cell(&Some(at)));
-    vec![span.kind.to_string(), start, end, escape_csv_cell(&span.reason), escape_csv_cell(&monitors.join(", "))]
+    vec![
+        span.kind.to_string(),
+        start,
+        end,
+        escape_csv_cell(&span.reason),
+        escape_csv_cell(&monitors.join(", ")),
+    ]
 }
 
 fn stats_cells(stats: &ReportStats) -> String {

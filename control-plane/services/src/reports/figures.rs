@@ -67,8 +67,9 @@ pub(super) struct ReportChecks {
 impl From<&Histogram> for ReportChecks {
     fn from(checks: &Histogram) -> Self {
         let counts = CheckCounts::new((checks.success_count() + checks.failed, checks.failed));
-        let [p50_ms, p95_ms, p99_ms] = [0.5, 0.95, 0.99]
-            .map(|quantile| checks.quantile(quantile).map(|micros| micros.as_micros() as f64 / 1e3));
+        let [p50_ms, p95_ms, p99_ms] = [0.5, 0.95, 0.99].map(|quantile| {
+            checks.quantile(quantile).map(|micros| micros.as_micros() as f64 / 1e3)
+        });
         Self { counts, p50_ms, p95_ms, p99_ms }
     }
 }

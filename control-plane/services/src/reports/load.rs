@@ -5,7 +5,7 @@ use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::series::Histogram;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::{MonitorHistory, OutageIncident};
-use hyperverge_control_store::{Store, StoreError, durations, monitors, uptime_history, series};
+use hyperverge_control_store::{Store, StoreError, durations, monitors, series, uptime_history};
 use std::ops::Range;
 
 /// The data that a report needs about one monitor.

@@ -1,7 +1,7 @@
 //! Renders the body of a report email: the key statistics, in plain text and HTML.
 
 use super::model::{Report, ReportObjective};
-use super::text::{format_time_spent, format_coverage, format_percent, format_target};
+use super::text::{format_coverage, format_percent, format_target, format_time_spent};
 use crate::theme::inline_css_vars;
 use crate::theme::mail::{HtmlEmail, Tone, list};
 use hyperverge_control_core::objective::ObjectiveStatus;
@@ -18,7 +18,13 @@ pub fn render_email_text(report: &Report) -> String {
     lines.extend(key_stats(report).iter().map(|(name, value)| format!("{name}: {value}")));
     lines.push(String::new());
     lines.extend(listed_objectives(report).map(|objective| {
-        format!("{} ({}): {}, {}", display_name(objective), format_target(objective), objective.budget.status, format_achieved(report, objective))
+        format!(
+            "{} ({}): {}, {}",
+            display_name(objective),
+            format_target(objective),
+            objective.budget.status,
+            format_achieved(report, objective)
+        )
     }));
     lines.push(format!("\n{ATTACHMENT_NOTE}\n\n-- \n{}\n", footer(report)));
     lines.join("\n")
@@ -48,7 +54,8 @@ pub fn render_email_html(report: &Report) -> String {
     };
 
     let label = &format!("{} ({})", report.period, report.time_zone);
-    HtmlEmail { tone: Tone::Neutral, label, title: &report.title, body, footer: &footer(report) }.html()
+    HtmlEmail { tone: Tone::Neutral, label, title: &report.title, body, footer: &footer(report) }
+        .html()
 }
 
 fn key_stats(Report { total, corrections, .. }: &Report) -> Vec<(&'static str, String)> {
@@ -77,7 +84,8 @@ fn key_stats(Report { total, corrections, .. }: &Report) -> Vec<(&'static str, S
 
 fn listed_objectives(report: &Report) -> impl Iterator<Item = &ReportObjective> {
     let mut objectives = Vec::from_iter(&report.objectives);
-    objectives.sort_by_key(|objective| objective.budget.left.is_none_or(|remaining| remaining >= 0.0));
+    objectives
+        .sort_by_key(|objective| objective.budget.left.is_none_or(|remaining| remaining >= 0.0));
     objectives.into_iter().take(MAX_LISTED_OBJECTIVES)
 }
 
@@ -86,7 +94,8 @@ fn display_name(objective: &ReportObjective) -> &str {
 }
 
 fn format_achieved(report: &Report, objective: &ReportObjective) -> String {
-    let coverage = format_coverage(report, objective).map(|text| format!(", {text}")).unwrap_or_default();
+    let coverage =
+        format_coverage(report, objective).map(|text| format!(", {text}")).unwrap_or_default();
     format!("{}{coverage}", format_percent(objective.budget.achieved))
 }
 

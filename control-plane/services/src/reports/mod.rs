@@ -3,6 +3,7 @@
 //! `load` reads monitors in batches, and `builder` aggregates them into report rows. `model`
 //! defines the finished report, from which every output format is rendered.
 
+mod builder;
 mod csv;
 mod figures;
 mod html;
@@ -10,7 +11,6 @@ mod load;
 mod mail;
 mod model;
 mod public;
-mod builder;
 mod text;
 
 pub use csv::{CsvTable, render_csv};
@@ -20,10 +20,11 @@ pub use mail::{render_email_html, render_email_text};
 pub use model::Report;
 
 use crate::limits::{
-    MIN_COMPACTION_AGE, COMPACTION_INTERVAL, HISTORY_BATCH_SIZE, MAX_REPORT_MONITORS, CONNECTIONS_PER_REPORT,
-    MAX_CONCURRENT_REPORTS,
+    COMPACTION_INTERVAL, CONNECTIONS_PER_REPORT, HISTORY_BATCH_SIZE, MAX_CONCURRENT_REPORTS,
+    MAX_REPORT_MONITORS, MIN_COMPACTION_AGE,
 };
 use crate::objectives;
+use builder::ReportBuilder;
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hyperverge_api_types::{ErrorBudget, Timestamp as ApiTimestamp};
@@ -41,7 +42,6 @@ use hyperverge_protocol::problem::FieldProblem;
 use model::ReportObjective;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use builder::ReportBuilder;
 use tokio::sync::Semaphore;
 
 static REPORT_PERMITS: Semaphore = Semaphore::const_new(MAX_CONCURRENT_REPORTS);
@@ -112,7 +112,8 @@ pub fn build<'a>(
         let _permit = REPORT_PERMITS.acquire().await;
         let period = &request.period;
         let mut tx = store.read().await?;
-        let known_monitors = uptime_history::load_known_monitors(&mut tx, organisation, period.start).await?;
+        let known_monitors =
+            uptime_history::load_known_monitors(&mut tx, organisation, period.start).await?;
         let name = organisations::name(&mut tx, organisation).await?;
         let name = name.filter(|name| name != organisations::DEFAULT_NAME).unwrap_or_default();
         let now = tx.now().await?;
@@ -127,7 +128,8 @@ pub fn build<'a>(
 
         let mut builder = ReportBuilder::new(request, &members).map_err(ReportError::TooLarge)?;
         let checks_until = request.checks_cutoff(members.len(), now);
-        let load_batch = |batch| load::load_monitors(store, organisation, batch, period, checks_until);
+        let load_batch =
+            |batch| load::load_monitors(store, organisation, batch, period, checks_until);
         let batches = Vec::from_iter(members.chunks(HISTORY_BATCH_SIZE).map(load_batch));
         let mut batches = stream::iter(batches).buffered(CONNECTIONS_PER_REPORT);
         while let Some(batch) = batches.try_next().await? {
@@ -136,7 +138,8 @@ pub fn build<'a>(
 
         let mut report = builder.finish(name, now);
         report.checks_until = checks_until.map(ApiTimestamp::from);
-        report.objectives = evaluate_objectives(store, organisation, (&known_monitors, &members), period).await?;
+        report.objectives =
+            evaluate_objectives(store, organisation, (&known_monitors, &members), period).await?;
         if request.is_public {
             public::redact(&mut report);
         }
@@ -153,9 +156,11 @@ async fn evaluate_objectives(
     (known_monitors, report_members): (&[KnownMonitor], &[SelectedMonitor<'_>]),
     period: &Range<Timestamp>,
 ) -> Result<Vec<ReportObjective>, StoreError> {
-    let members_by_id = BTreeMap::from_iter(report_members.iter().map(|member| (member.monitor.id, member)));
-    let is_reported =
-        |member: &SelectedMonitor<'_>| members_by_id.get(&member.monitor.id).is_some_and(|included| included.covers(member));
+    let members_by_id =
+        BTreeMap::from_iter(report_members.iter().map(|member| (member.monitor.id, member)));
+    let is_reported = |member: &SelectedMonitor<'_>| {
+        members_by_id.get(&member.monitor.id).is_some_and(|included| included.covers(member))
+    };
     let stored_objectives: Vec<StoredObjective> =
         definitions::find(&mut store.read().await?, organisation, None).await?;
 
@@ -167,7 +172,8 @@ async fn evaluate_objectives(
             continue;
         }
 
-        let history = objectives::load_history(store, organisation, (&spec, &members), period, None).await?;
+        let history =
+            objectives::load_history(store, organisation, (&spec, &members), period, None).await?;
         let budget = Budget::from_timeline(&history.corrected, spec.target, period, period.end);
         if budget.time.known_time() == TimeDelta::ZERO
             && !members.iter().any(|member| member.monitor.existed_before(period.end))

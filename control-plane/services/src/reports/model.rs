@@ -1,6 +1,6 @@
 //! The report data model, as returned by the API.
 
-use super::figures::{ReportStats, ReportRegion, TimeByVerdict, to_seconds};
+use super::figures::{ReportRegion, ReportStats, TimeByVerdict, to_seconds};
 use hyperverge_api_types::{CorrectedSpan, ErrorBudget, Timestamp as ApiTimestamp};
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::explain_reason;
@@ -123,7 +123,10 @@ pub(super) struct ReportOutage {
 }
 
 impl ReportOutage {
-    pub(super) fn new((monitor_index, monitor): (usize, &str), outage: &ReportedOutage<'_>) -> Self {
+    pub(super) fn new(
+        (monitor_index, monitor): (usize, &str),
+        outage: &ReportedOutage<'_>,
+    ) -> Self {
         Self {
             monitor: monitor.to_owned(),
             place: monitor_index,

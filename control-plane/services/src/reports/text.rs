@@ -16,12 +16,15 @@ pub(super) fn format_coverage(report: &Report, objective: &ReportObjective) -> O
     let counted_seconds = objective.budget.good_seconds + objective.budget.bad_seconds;
     let period = (report.to.0 - report.from.0) as f64 / 1e3;
     let is_partial = counted_seconds > 0.0 && counted_seconds < period * FULL_COVERAGE_THRESHOLD;
-    is_partial.then(|| format!("judged on {} of {}", format_duration(counted_seconds), format_duration(period)))
+    is_partial.then(|| {
+        format!("judged on {} of {}", format_duration(counted_seconds), format_duration(period))
+    })
 }
 
 /// Formats an SLO's target, such as `99.9% up` or `99% within 300ms`.
 pub(super) fn format_target(objective: &ReportObjective) -> String {
-    let criterion = objective.latency.as_ref().map_or("up".to_owned(), |latency| format!("within {latency}"));
+    let criterion =
+        objective.latency.as_ref().map_or("up".to_owned(), |latency| format!("within {latency}"));
     let maintenance = if objective.count_maintenance { ", maintenance included" } else { "" };
     format!("{}% {criterion}{maintenance}", objective.target)
 }
@@ -49,5 +52,7 @@ pub(super) fn format_duration(seconds: impl Into<Option<f64>>) -> String {
 }
 
 pub(super) fn format_latency(ms: Option<f64>) -> String {
-    ms.map_or(NO_VALUE.to_owned(), |ms| time_text::format_latency(Micros::from_micros((ms * 1e3) as i64)))
+    ms.map_or(NO_VALUE.to_owned(), |ms| {
+        time_text::format_latency(Micros::from_micros((ms * 1e3) as i64))
+    })
 }

@@ -35,23 +35,27 @@ pub(super) async fn read(managers: &SecretManagers, id: &str) -> Result<String, 
     };
     let url = url.map_err(SecretReadError::InvalidAwsUrl)?;
     let credentials = if settings.aws_role_arn.is_empty() {
-static_credentials(settings)
-} else {
-managers.role_credentials.get_or_init(|| aws_role::assume_role(managers)).await.clone()?
-};
+        static_credentials(settings)
+    } else {
+        managers.role_credentials.get_or_init(|| aws_role::assume_role(managers)).await.clone()?
+    };
 
     let body = json!({ "SecretId": id }).to_string().into_bytes();
-    let signing_input = sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };
+    let signing_input =
+        sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };
     let mut request = http::Request::post(url.as_str());
     let base_headers = HEADERS.map(|(name, value)| (name, value.to_owned()));
-    for (name, value) in
-        base_headers.into_iter().chain(sigv4::sign(&credentials, &signing_input, clock::wall().as_millis()))
-    {
+    for (name, value) in base_headers.into_iter().chain(sigv4::sign(
+        &credentials,
+        &signing_input,
+        clock::wall().as_millis(),
+    )) {
         request = request.header(name, value);
     }
 
     let response = managers.send(request.body(body)).await?;
-    let parsed: GetSecretValueResponse = serde_json::from_slice(response.body()).unwrap_or_default();
+    let parsed: GetSecretValueResponse =
+        serde_json::from_slice(response.body()).unwrap_or_default();
     if !response.status().is_success() {
         let error = excerpt(&parsed.error, MAX_ERROR_CHARS);
         return Err(SecretReadError::AwsStatus {

@@ -31,7 +31,8 @@ pub(super) async fn assume_role(managers: &SecretManagers) -> Result<AwsSigv4, S
 
     let response = managers.send(request.body(body)).await?;
     let xml = String::from_utf8_lossy(response.body());
-    let credentials = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(|name| element_text(&xml, name));
+    let credentials =
+        ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(|name| element_text(&xml, name));
     let [Some(access_key_id), Some(secret_access_key), session_token] = credentials else {
         let code = excerpt(&element_text(&xml, "Code").unwrap_or_default(), MAX_ERROR_CHARS);
         return Err(SecretReadError::AwsStatus {

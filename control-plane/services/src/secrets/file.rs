@@ -15,7 +15,9 @@ pub(super) async fn read(
 ) -> Result<String, SecretReadError> {
     let task = tokio::task::spawn_blocking(move || {
         let resolved_path = canonicalize(path)?;
-        let is_within = |directory: &String| canonicalize(directory).is_ok_and(|root| resolved_path.starts_with(root));
+        let is_within = |directory: &String| {
+            canonicalize(directory).is_ok_and(|root| resolved_path.starts_with(root))
+        };
         if allowed_paths.is_some_and(|paths| !paths.iter().any(is_within)) {
             return Err(Error::other("a link leads out of the allowed folder"));
         }

@@ -43,9 +43,8 @@ pub struct SecretManagers {
 impl SecretManagers {
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Self {
         let connector = Connector::new(Vec::new(), &settings.egress, roots);
-        let connector = connector
-            .map(|connector| connector.for_operator())
-            .map_err(SecretReadError::io);
+        let connector =
+            connector.map(|connector| connector.for_operator()).map_err(SecretReadError::io);
         Self { settings: settings.secrets.clone(), connector, role_credentials: OnceCell::new() }
     }
 
@@ -59,13 +58,19 @@ impl SecretManagers {
         sources: Vec<SecretSource>,
     ) -> SourceValues {
         let timed_out = std::sync::Mutex::new(Vec::new());
-        let has_timed_out = |manager| timed_out.lock().is_ok_and(|managers| managers.contains(&manager));
+        let has_timed_out =
+            |manager| timed_out.lock().is_ok_and(|managers| managers.contains(&manager));
         let fetch = |source: SecretSource| async {
             let response = if has_timed_out(source.manager) {
-None
-} else {
-tokio::time::timeout(SECRET_READ_TIMEOUT, self.fetch_if_allowed(organisation, &source)).await.ok()
-};
+                None
+            } else {
+                tokio::time::timeout(
+                    SECRET_READ_TIMEOUT,
+                    self.fetch_if_allowed(organisation, &source),
+                )
+                .await
+                .ok()
+            };
             if let (None, Ok(mut managers)) = (&response, timed_out.lock()) {
                 managers.push(source.manager);
             }

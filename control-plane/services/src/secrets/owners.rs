@@ -1,11 +1,11 @@
 //! Propagates a changed secret to its *owners*: the monitors and channels that use it.
 
-use hyperverge_control_base::spec_validation;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_base::spec_validation;
 use hyperverge_control_core::ids::{ChannelId, MonitorId, OrganisationId, SecretId};
 use hyperverge_control_core::notification::resolve_channel_secrets;
 use hyperverge_control_core::secrets::named::substitute_monitor_secrets;
-use hyperverge_control_store::channel_secrets::{encrypt_resolved_config, decrypt_config};
+use hyperverge_control_store::channel_secrets::{decrypt_config, encrypt_resolved_config};
 use hyperverge_control_store::named_secrets::uses::{self, Owner};
 use hyperverge_control_store::{StoreError, Tx, channels, monitors};
 use hyperverge_protocol::problem::FieldProblem;
@@ -90,10 +90,10 @@ async fn propagate_to_owner(
             )
             .await?);
         }
-        return reject_if_invalid(
-            substitute_monitor_secrets(&spec, &secrets)
-                .map_or_else(|problems| problems, |resolved| spec_validation::validate_tls_key(&resolved)),
-        );
+        return reject_if_invalid(substitute_monitor_secrets(&spec, &secrets).map_or_else(
+            |problems| problems,
+            |resolved| spec_validation::validate_tls_key(&resolved),
+        ));
     }
 
     let Some(mut channel) = channel else { return Ok(()) };

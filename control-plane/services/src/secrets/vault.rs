@@ -73,7 +73,8 @@ fn redirect_target(request_url: &str, response: &http::Response<Vec<u8>>) -> Opt
 fn parse_fields(body: &[u8]) -> Result<String, SecretReadError> {
     let VaultResponse { data } =
         serde_json::from_slice(body).map_err(|_| SecretReadError::InvalidVaultResponse)?;
-    let is_versioned = data.get("metadata").is_some_and(|metadata| metadata.get("version").is_some());
+    let is_versioned =
+        data.get("metadata").is_some_and(|metadata| metadata.get("version").is_some());
     Ok(match data.get("data").filter(|_| is_versioned) {
         Some(inner) => inner.to_string(),
         None => Value::Object(data).to_string(),

@@ -42,7 +42,11 @@ pub(super) struct PendingChecks(Mutex<Vec<TracedCheck>>);
 impl PendingChecks {
     /// Queues a check for export, or drops it if the queue is full.
     pub(super) fn push(&self, check: TracedCheck) {
-        let limit = if check.events.is_empty() { MAX_QUEUED_SPAN_CHECKS } else { 2 * MAX_QUEUED_SPAN_CHECKS };
+        let limit = if check.events.is_empty() {
+            MAX_QUEUED_SPAN_CHECKS
+        } else {
+            2 * MAX_QUEUED_SPAN_CHECKS
+        };
         let mut pending = self.lock();
         if pending.len() < limit {
             pending.push(check);
@@ -100,8 +104,14 @@ impl TracedCheck {
             .kind(SpanKind::Client)
             .with_attribute("hyperverge.organisation.id", origin.organisation_id.to_string())
             .with_attribute("hyperverge.monitor.id", row.monitor_id.to_string())
-            .with_optional_attribute("hyperverge.monitor.name", names.get(&row.monitor_id.as_uuid()).cloned())
-            .with_optional_attribute("hyperverge.region", names.get(&origin.region_id.as_uuid()).cloned())
+            .with_optional_attribute(
+                "hyperverge.monitor.name",
+                names.get(&row.monitor_id.as_uuid()).cloned(),
+            )
+            .with_optional_attribute(
+                "hyperverge.region",
+                names.get(&origin.region_id.as_uuid()).cloned(),
+            )
             .with_attribute("hyperverge.agent.id", origin.agent_id.clone())
             .with_attribute("hyperverge.check.confirmation", row.confirmation_index > 0)
             .with_attribute("hyperverge.check.outcome", OpenEnum::from(outcome).to_string())
@@ -117,8 +127,13 @@ impl TracedCheck {
         let mut phase_start_us = self.row.started;
         for (name, duration_us) in PHASES.into_iter().zip(self.row.phases_us()) {
             let Some(duration_us) = duration_us else { continue };
-            Span::new(name, self.context.child(name.as_bytes()), Some(self.context), system_time_from_micros(phase_start_us))
-                .end(exporter, system_time_from_micros(phase_start_us + duration_us));
+            Span::new(
+                name,
+                self.context.child(name.as_bytes()),
+                Some(self.context),
+                system_time_from_micros(phase_start_us),
+            )
+            .end(exporter, system_time_from_micros(phase_start_us + duration_us));
             phase_start_us += duration_us;
         }
     }

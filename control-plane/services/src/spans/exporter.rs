@@ -50,8 +50,10 @@ impl Exporter {
         client: impl HttpClient + 'static,
         instance_id: ProcessId,
     ) -> Result<Option<Self>, ExporterConfigError> {
-        let is_disabled = normalised_env_var("OTEL_SDK_DISABLED").is_some_and(|value| value == "true")
-            || normalised_env_var("OTEL_TRACES_EXPORTER").is_some_and(|value| !value.contains("otlp"));
+        let is_disabled = normalised_env_var("OTEL_SDK_DISABLED")
+            .is_some_and(|value| value == "true")
+            || normalised_env_var("OTEL_TRACES_EXPORTER")
+                .is_some_and(|value| !value.contains("otlp"));
         if is_disabled || otlp_env_var("ENDPOINT").is_none() {
             return Ok(None);
         }
@@ -65,8 +67,10 @@ impl Exporter {
         if normalised_env_var(OTEL_BSP_MAX_QUEUE_SIZE).is_none() {
             batch_config = batch_config.with_max_queue_size(SPAN_QUEUE_CAPACITY);
         }
-        let mut processor =
-            BatchSpanProcessor::new(otlp.map_err(|_| ExporterConfigError::Transport)?, batch_config.build());
+        let mut processor = BatchSpanProcessor::new(
+            otlp.map_err(|_| ExporterConfigError::Transport)?,
+            batch_config.build(),
+        );
         processor.set_resource(&build_resource(instance_id));
         Ok(Some(Self { processor, sampler, checks: PendingChecks::default() }))
     }
@@ -105,13 +109,15 @@ pub fn export_timeout() -> Duration {
 /// Parses the sampler configuration strictly, because the SDK would silently export everything
 /// after a typo.
 fn sampler_from_env() -> Result<Sampler, ExporterConfigError> {
-    let name = normalised_env_var("OTEL_TRACES_SAMPLER").unwrap_or_else(|| "parentbased_always_on".to_owned());
+    let name = normalised_env_var("OTEL_TRACES_SAMPLER")
+        .unwrap_or_else(|| "parentbased_always_on".to_owned());
     let root_sampler_name = name.strip_prefix("parentbased_");
     let sampler = match root_sampler_name.unwrap_or(&name) {
         "always_on" => Sampler::AlwaysOn,
         "always_off" => Sampler::AlwaysOff,
         "traceidratio" => {
-            let ratio = normalised_env_var("OTEL_TRACES_SAMPLER_ARG").map_or(Some(1.0), |value| value.parse().ok());
+            let ratio = normalised_env_var("OTEL_TRACES_SAMPLER_ARG")
+                .map_or(Some(1.0), |value| value.parse().ok());
             let ratio = ratio.filter(|ratio| (0.0..=1.0).contains(ratio));
             Sampler::TraceIdRatioBased(ratio.ok_or(ExporterConfigError::Ratio)?)
         }

@@ -57,7 +57,10 @@ pub struct StoredChecks {
 
 impl StoredChecks {
     pub fn new(exporter: Option<&Exporter>) -> Self {
-        Self { is_export_enabled: exporter.is_some_and(Exporter::should_sample_incidents), ..Self::default() }
+        Self {
+            is_export_enabled: exporter.is_some_and(Exporter::should_sample_incidents),
+            ..Self::default()
+        }
     }
 
     pub fn add(&mut self, origin: Origin, rows: Vec<NewResult>) {

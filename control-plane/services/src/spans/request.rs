@@ -23,11 +23,19 @@ impl<'a> RequestSpan<'a> {
         let header = headers.get(TRACEPARENT).and_then(|value| value.to_str().ok());
         let (parent, remote_context) = header.and_then(parse_context).unzip();
         let context = random_context(parent);
-        let exporter = exporter.filter(|exporter| exporter.should_sample(context.trace_id, remote_context.as_ref()));
+        let exporter = exporter
+            .filter(|exporter| exporter.should_sample(context.trace_id, remote_context.as_ref()));
         (exporter.is_some() || parent.is_some()).then_some(Self { exporter, context, parent })
     }
 
-    pub fn end(self, method: &str, route: &str, request_id: &str, status: StatusCode, elapsed: Duration) {
+    pub fn end(
+        self,
+        method: &str,
+        route: &str,
+        request_id: &str,
+        status: StatusCode,
+        elapsed: Duration,
+    ) {
         let Some(exporter) = self.exporter else { return };
         let now = clock::system_time();
         Span::new(format!("{method} {route}"), self.context, self.parent, now - elapsed)

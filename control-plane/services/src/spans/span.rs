@@ -35,7 +35,8 @@ impl Span {
                 false,
                 TraceState::NONE,
             ),
-            parent_span_id: parent.map_or(SpanId::INVALID, |parent| SpanId::from_bytes(parent.span_id)),
+            parent_span_id: parent
+                .map_or(SpanId::INVALID, |parent| SpanId::from_bytes(parent.span_id)),
             parent_span_is_remote: false,
             span_kind: SpanKind::Internal,
             name: name.into(),
@@ -61,7 +62,11 @@ impl Span {
         self.with_optional_attribute(key, Some(value))
     }
 
-    pub(super) fn with_optional_attribute(mut self, key: &'static str, value: Option<impl Into<Value>>) -> Self {
+    pub(super) fn with_optional_attribute(
+        mut self,
+        key: &'static str,
+        value: Option<impl Into<Value>>,
+    ) -> Self {
         self.0.attributes.extend(value.map(|value| KeyValue::new(key, value)));
         self
     }

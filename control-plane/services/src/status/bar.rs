@@ -2,7 +2,9 @@
 
 use super::html::format_percent;
 use super::post_marks;
-use hyperverge_control_core::status_page::{HISTORY_DAYS, DailyUptime, ComponentStatus, PageSnapshot};
+use hyperverge_control_core::status_page::{
+    ComponentStatus, DailyUptime, HISTORY_DAYS, PageSnapshot,
+};
 use hyperverge_protocol::date::utc;
 use maud::{Markup, html};
 

@@ -3,8 +3,8 @@
 
 use super::custom_domain::CustomDomains;
 use super::response_times::CachedResponseTimes;
-use super::{PageFormat, PagePolicy, load, feed, html};
-use crate::limits::{STATUS_PAGE_CACHE_TTL, STATUS_PAGE_BUILD_TIMEOUT, MAX_CACHED_STATUS_PAGES};
+use super::{PageFormat, PagePolicy, feed, html, load};
+use crate::limits::{MAX_CACHED_STATUS_PAGES, STATUS_PAGE_BUILD_TIMEOUT, STATUS_PAGE_CACHE_TTL};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -42,7 +42,9 @@ impl RenderedPage {
         public_url: &str,
     ) -> Self {
         let bodies = PageFormat::ALL.map(|(format, _, _)| match format {
-            PageFormat::Html => html::render_page(&page, (status, &response_times.by_component), public_url),
+            PageFormat::Html => {
+                html::render_page(&page, (status, &response_times.by_component), public_url)
+            }
             PageFormat::Json => feed::json(status, &response_times.by_component),
             PageFormat::Atom => feed::atom(&page.url(public_url), status),
             PageFormat::Badge => feed::badge(status),
@@ -104,7 +106,8 @@ impl PageCache {
         name: &str,
     ) -> Result<Option<Arc<RenderedPage>>, StoreError> {
         let entry = self.entry(name);
-        let is_fresh = |rendered_at: Instant| clock::monotonic() - rendered_at < STATUS_PAGE_CACHE_TTL;
+        let is_fresh =
+            |rendered_at: Instant| clock::monotonic() - rendered_at < STATUS_PAGE_CACHE_TTL;
         let cached = entry.cached();
         if let Some((page, _)) = cached.clone().filter(|(_, rendered_at)| is_fresh(*rendered_at)) {
             return Ok(page);
@@ -123,16 +126,19 @@ impl PageCache {
             return Ok(page);
         }
 
-        let page = match load_and_render(store, server, name, entry.cached().and_then(|(page, _)| page)).await {
-            Ok(page) => page,
-            Err(error) => match entry.cached() {
-                Some((stale, _)) => {
-                    warn!(%error, page = name, "a status page shows older data");
-                    stale
-                }
-                None => return Err(error),
-            },
-        };
+        let page =
+            match load_and_render(store, server, name, entry.cached().and_then(|(page, _)| page))
+                .await
+            {
+                Ok(page) => page,
+                Err(error) => match entry.cached() {
+                    Some((stale, _)) => {
+                        warn!(%error, page = name, "a status page shows older data");
+                        stale
+                    }
+                    None => return Err(error),
+                },
+            };
 
         *entry.rendered.lock().unwrap_or_else(PoisonError::into_inner) =
             Some((page.clone(), clock::monotonic()));
@@ -143,7 +149,10 @@ impl PageCache {
     pub async fn refresh(&self, store: &Store, server: &ServerSettings) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
         let pages = status_pages::names_by_host(&mut tx).await?;
-        let hosts = CustomDomains { pages, organisation_count: organisations::list_ids(&mut tx).await?.len() };
+        let hosts = CustomDomains {
+            pages,
+            organisation_count: organisations::list_ids(&mut tx).await?.len(),
+        };
         let names = status_pages::list_published_names(&mut tx).await?;
         drop(tx);
 
@@ -161,7 +170,8 @@ impl PageCache {
         for entry in pages.values() {
             let mut rendered = entry.rendered.lock().unwrap_or_else(PoisonError::into_inner);
             if let Some((_, rendered_at)) = rendered.as_mut() {
-                *rendered_at = rendered_at.checked_sub(STATUS_PAGE_CACHE_TTL).unwrap_or(*rendered_at);
+                *rendered_at =
+                    rendered_at.checked_sub(STATUS_PAGE_CACHE_TTL).unwrap_or(*rendered_at);
             }
         }
     }
@@ -186,8 +196,10 @@ async fn load_and_render(
     name: &str,
     previous: Option<Arc<RenderedPage>>,
 ) -> Result<Option<Arc<RenderedPage>>, StoreError> {
-    let result = tokio::time::timeout(STATUS_PAGE_BUILD_TIMEOUT, load::published_page(store, name)).await;
-    let loaded = result.map_err(|_| StoreError::NoWritableServer("no answer in time".to_owned()))??;
+    let result =
+        tokio::time::timeout(STATUS_PAGE_BUILD_TIMEOUT, load::published_page(store, name)).await;
+    let loaded =
+        result.map_err(|_| StoreError::NoWritableServer("no answer in time".to_owned()))??;
     let Some((organisation, stored, status)) = loaded else { return Ok(None) };
 
     let times = match previous.filter(|previous| previous.response_times.is_fresh_for(&stored)) {

@@ -1,6 +1,6 @@
 //! Renders a component's uptime corrections, alongside its measured uptime.
 
-use super::html::{render_timestamp, format_percent};
+use super::html::{format_percent, render_timestamp};
 use hyperverge_control_core::status_page::ComponentStatus;
 use hyperverge_control_core::uptime::CorrectionKind;
 use maud::{Markup, html};

@@ -60,7 +60,11 @@ impl CustomDomains {
 }
 
 /// Rewrites the URI of a request for a custom domain, so that it is routed to the status page.
-pub fn rewrite_for_custom_domain(cache: &PageCache, settings: &ServerSettings, mut request: Request) -> Request {
+pub fn rewrite_for_custom_domain(
+    cache: &PageCache,
+    settings: &ServerSettings,
+    mut request: Request,
+) -> Request {
     let hosts = cache.hosts();
     if hosts.pages.is_empty() {
         return request;
@@ -71,7 +75,8 @@ pub fn rewrite_for_custom_domain(cache: &PageCache, settings: &ServerSettings, m
     let host = authority.split(':').next().unwrap_or_default().trim_end_matches('.').to_lowercase();
     let page = hosts.find(&host, settings);
     let path = request.uri().path();
-    let Some(path) = page.and_then(|(names, mode)| rewrite_path(path, page_name_for_path(path, names)?, mode))
+    let Some(path) =
+        page.and_then(|(names, mode)| rewrite_path(path, page_name_for_path(path, names)?, mode))
     else {
         return request;
     };
@@ -82,13 +87,15 @@ pub fn rewrite_for_custom_domain(cache: &PageCache, settings: &ServerSettings, m
     };
     let mut parts = request.uri().clone().into_parts();
     parts.path_and_query = PathAndQuery::try_from(path).ok();
-    *request.uri_mut() = Uri::from_parts(parts).unwrap_or_else(|_| Uri::from_static(NOT_FOUND_PATH));
+    *request.uri_mut() =
+        Uri::from_parts(parts).unwrap_or_else(|_| Uri::from_static(NOT_FOUND_PATH));
     request
 }
 
 /// Returns the page name that `path` refers to, defaulting to the page's current name.
 fn page_name_for_path<'a>(path: &str, names: &'a [String]) -> Option<&'a str> {
-    let matched = names.iter().find(|name| !HEALTH_PATHS.contains(&path) && is_page_path(path, name));
+    let matched =
+        names.iter().find(|name| !HEALTH_PATHS.contains(&path) && is_page_path(path, name));
     matched.or(names.first()).map(String::as_str)
 }
 
@@ -142,7 +149,11 @@ mod tests {
     #[test]
     fn exclusive_domain_hides_control_plane_except_pings_and_health() {
         for path in ["/api/v1/monitors", "/metrics", "/ui/", "/status/other", "/stores"] {
-            assert_eq!(rewrite_path(path, "store", DomainMode::Exclusive).as_deref(), Some(NOT_FOUND_PATH), "{path}");
+            assert_eq!(
+                rewrite_path(path, "store", DomainMode::Exclusive).as_deref(),
+                Some(NOT_FOUND_PATH),
+                "{path}"
+            );
         }
         for path in ["/ping/key", "/ping/key/fail", "/ready", "/live", "/health"] {
             assert_eq!(rewrite_path(path, "store", DomainMode::Exclusive), None, "{path}");

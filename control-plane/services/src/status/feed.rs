@@ -3,7 +3,8 @@
 use super::html::rfc3339;
 use hyperverge_api_types::CorrectedSpan;
 use hyperverge_control_core::status_page::{
-    ComponentStatus, ComponentState, Post, RegionResponseTimes, ResponseTimes, PageSnapshot, Update, markdown,
+    ComponentState, ComponentStatus, PageSnapshot, Post, RegionResponseTimes, ResponseTimes,
+    Update, markdown,
 };
 use hyperverge_control_core::time::{Micros, Timestamp};
 use maud::{PreEscaped, html};
@@ -11,10 +12,14 @@ use serde_json::{Value, json};
 
 pub(super) fn json(status: &PageSnapshot, times: &ResponseTimes) -> String {
     let parts = |parts: &Vec<ComponentStatus>| -> Value {
-        parts.iter().map(|component| component_json(component, times.get(&component.name))).collect()
+        parts
+            .iter()
+            .map(|component| component_json(component, times.get(&component.name)))
+            .collect()
     };
     let groups = status.groups.iter();
-    let posts = [&status.active_posts, &status.scheduled_posts, &status.past_posts].into_iter().flatten();
+    let posts =
+        [&status.active_posts, &status.scheduled_posts, &status.past_posts].into_iter().flatten();
     let page = json!({
         "title": status.title,
         "state": status.state,
@@ -27,11 +32,15 @@ pub(super) fn json(status: &PageSnapshot, times: &ResponseTimes) -> String {
 }
 
 fn component_json(component: &ComponentStatus, times: Option<&Vec<RegionResponseTimes>>) -> Value {
-    let mut value = json!({ "name": component.name, "state": component.state, "uptime": component.uptime });
+    let mut value =
+        json!({ "name": component.name, "state": component.state, "uptime": component.uptime });
     if !component.corrections.is_empty() {
         value["measured_uptime"] = json!(component.measured_uptime);
-        value["corrections"] =
-            component.corrections.iter().map(|correction| json!(CorrectedSpan::from(correction))).collect();
+        value["corrections"] = component
+            .corrections
+            .iter()
+            .map(|correction| json!(CorrectedSpan::from(correction)))
+            .collect();
     }
     if let Some(regions) = times {
         value["response_times"] = regions.iter().map(region_json).collect();
@@ -40,7 +49,8 @@ fn component_json(component: &ComponentStatus, times: Option<&Vec<RegionResponse
 }
 
 fn region_json(times: &RegionResponseTimes) -> Value {
-    let to_millis = |micros: Option<Micros>| micros.map(|micros| (micros.as_micros() / 100) as f64 / 10.0);
+    let to_millis =
+        |micros: Option<Micros>| micros.map(|micros| (micros.as_micros() / 100) as f64 / 10.0);
     let half_hours = Vec::from_iter(times.half_hour_medians.iter().copied().map(to_millis));
     json!({ "label": times.label, "median_ms": to_millis(times.median()), "half_hours_ms": half_hours })
 }
@@ -74,8 +84,10 @@ pub(crate) fn post_json(post: &Post, now: Timestamp) -> Value {
 
 /// Renders an Atom feed with one entry per post, most recently updated first.
 pub(super) fn atom(url: &str, status: &PageSnapshot) -> String {
-    let mut posts: Vec<&Post> =
-        [&status.active_posts, &status.scheduled_posts, &status.past_posts].into_iter().flatten().collect();
+    let mut posts: Vec<&Post> = [&status.active_posts, &status.scheduled_posts, &status.past_posts]
+        .into_iter()
+        .flatten()
+        .collect();
     posts.sort_by_key(|post| std::cmp::Reverse(post.updated_at()));
     let updated = posts.first().map_or(Timestamp::UNIX_EPOCH, |post| post.updated_at());
 

@@ -2,7 +2,7 @@
 
 use super::{bar, corrections, policy, posts, response_times};
 use hyperverge_control_core::status_page::{
-    ComponentStatus, ComponentState, ResponseTimes, PageSnapshot, StatusPage,
+    ComponentState, ComponentStatus, PageSnapshot, ResponseTimes, StatusPage,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::date::utc;
@@ -23,7 +23,16 @@ pub(super) fn render_page(
     public_url: &str,
 ) -> String {
     let name = &page.name;
-    let PageSnapshot { title, state, headline, groups, active_posts, scheduled_posts, past_posts, generated_at } = status;
+    let PageSnapshot {
+        title,
+        state,
+        headline,
+        groups,
+        active_posts,
+        scheduled_posts,
+        past_posts,
+        generated_at,
+    } = status;
     let markup = html! {
         (DOCTYPE)
         html lang="en" {

@@ -3,13 +3,14 @@
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
 use hyperverge_control_core::status_page::{
-    HISTORY_DAYS, MonitorFacts, RegionResponseTimes, ResponseTimes, PageSnapshot, StatusPage, MAX_CHARTED_COMPONENTS, build_snapshot,
+    HISTORY_DAYS, MAX_CHARTED_COMPONENTS, MonitorFacts, PageSnapshot, RegionResponseTimes,
+    ResponseTimes, StatusPage, build_snapshot,
 };
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::series::{self, Series};
 use hyperverge_control_store::status_pages::{self, StoredPage};
-use hyperverge_control_store::{Store, StoreError, Tx, charts, monitors, uptime_history, states};
+use hyperverge_control_store::{Store, StoreError, Tx, charts, monitors, states, uptime_history};
 use std::collections::BTreeSet;
 
 const DAY: TimeDelta = TimeDelta::from_days(1);
@@ -36,25 +37,31 @@ pub(super) async fn response_times(
     organisation: OrganisationId,
     page: &StatusPage,
 ) -> Result<ResponseTimes, StoreError> {
-    let first_monitors = page.components().filter_map(|component| Some((&component.name, component.monitors.first()?)));
+    let first_monitors = page
+        .components()
+        .filter_map(|component| Some((&component.name, component.monitors.first()?)));
     let first_monitors: Vec<_> = first_monitors.take(MAX_CHARTED_COMPONENTS).collect();
     let names = first_monitors.iter().map(|(_, monitor)| (*monitor).clone()).collect();
     let ids = monitors::ids_by_name(tx, organisation, names).await?;
-    let all_series = series::list_for_monitors(tx, organisation, ids.values().copied().collect()).await?;
+    let all_series =
+        series::list_for_monitors(tx, organisation, ids.values().copied().collect()).await?;
     let from = tx.now().await?.floor(HALF_HOUR) + HALF_HOUR - DAY;
 
     let mut times_by_component = ResponseTimes::new();
     for (component, monitor) in first_monitors {
         for public_region in &page.response_times {
             let is_match = |series: &&Series| {
-                ids.get(monitor) == Some(&series.monitor_id) && series.region == public_region.region
+                ids.get(monitor) == Some(&series.monitor_id)
+                    && series.region == public_region.region
             };
             let Some(series) = all_series.iter().find(is_match) else { continue };
             let chart =
                 charts::load_chart(tx, series, from.to_micros(), HALF_HOUR.to_micros(), 48).await?;
-            let half_hour_medians = Vec::from_iter(chart.into_points().into_iter().map(|point| point.p50));
+            let half_hour_medians =
+                Vec::from_iter(chart.into_points().into_iter().map(|point| point.p50));
             if half_hour_medians.iter().any(Option::is_some) {
-                let times = RegionResponseTimes { label: public_region.label.clone(), half_hour_medians };
+                let times =
+                    RegionResponseTimes { label: public_region.label.clone(), half_hour_medians };
                 times_by_component.entry(component.clone()).or_default().push(times);
             }
         }
@@ -77,12 +84,18 @@ pub(super) async fn current_status(
 
     let monitor_ids: Vec<MonitorId> = ids.values().copied().collect();
     let verdicts = states::load_display_verdicts(tx, organisation, &monitor_ids).await?;
-    let mut histories =
-        uptime_history::load(tx, organisation, &monitor_ids, &(range.start..now + TimeDelta::MILLISECOND)).await?;
+    let mut histories = uptime_history::load(
+        tx,
+        organisation,
+        &monitor_ids,
+        &(range.start..now + TimeDelta::MILLISECOND),
+    )
+    .await?;
     let open_incidents = incidents::list_open_for_monitors(tx, organisation, &monitor_ids).await?;
     let failing = verdicts.values().filter(|state| state.verdict.severity_rank() > 0);
-    let failing =
-        failing.map(|state| state.monitor_id).chain(open_incidents.iter().filter_map(Incident::monitor_id));
+    let failing = failing
+        .map(|state| state.monitor_id)
+        .chain(open_incidents.iter().filter_map(Incident::monitor_id));
     let failing = Vec::from_iter(failing.collect::<BTreeSet<MonitorId>>());
     let failing_monitors = states::load_monitors(tx, organisation, &failing).await?;
     let specs = monitors::latest_specs(tx, organisation, monitor_ids).await?;
@@ -99,7 +112,11 @@ pub(super) async fn current_status(
                 .iter()
                 .find(|monitor| monitor.monitor_id == id)
                 .map(|monitor| monitor.compute_verdict(now, verdict)),
-            open_incidents: open_incidents.iter().filter(|incident| incident.monitor_id() == Some(id)).cloned().collect(),
+            open_incidents: open_incidents
+                .iter()
+                .filter(|incident| incident.monitor_id() == Some(id))
+                .cloned()
+                .collect(),
             history: histories.remove(&id).unwrap_or_default(),
         };
         (name, facts)

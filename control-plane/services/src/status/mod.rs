@@ -4,18 +4,18 @@
 mod bar;
 mod cache;
 mod corrections;
-mod load;
+mod custom_domain;
 mod feed;
 mod html;
-mod custom_domain;
+mod load;
 mod policy;
 mod post_marks;
 mod posts;
 mod response_times;
 
 pub(crate) use cache::PageCache;
-pub(crate) use feed::{post_json as post_for_programs, update_json as update_for_programs};
 pub use custom_domain::rewrite_for_custom_domain;
+pub(crate) use feed::{post_json as post_for_programs, update_json as update_for_programs};
 pub use policy::PagePolicy;
 
 use hyperverge_control_core::ids::OrganisationId;

@@ -42,8 +42,10 @@ impl PagePolicy {
             policy = policy.replace("style-src", &format!("style-src 'sha256-{hash}'"));
         }
         if !self.frame_ancestors.is_empty() {
-            policy = policy
-                .replace("frame-ancestors 'none'", &format!("frame-ancestors {}", self.frame_ancestors));
+            policy = policy.replace(
+                "frame-ancestors 'none'",
+                &format!("frame-ancestors {}", self.frame_ancestors),
+            );
             headers.remove(X_FRAME_OPTIONS);
         }
         if let Ok(policy) = HeaderValue::try_from(policy) {

@@ -1,7 +1,7 @@
 //! Marks the days that have posts on a component's uptime bar.
 
 use super::bar::DAY_WIDTH;
-use hyperverge_control_core::status_page::{HISTORY_DAYS, ComponentStatus, Post, PageSnapshot};
+use hyperverge_control_core::status_page::{ComponentStatus, HISTORY_DAYS, PageSnapshot, Post};
 use maud::{Markup, html};
 
 /// Maximum number of posts listed in a day's tooltip.
@@ -20,8 +20,9 @@ pub(super) fn render_markers(status: &PageSnapshot, component: &ComponentStatus)
         (day, overlapping.map(|(post, _)| *post).take(MAX_TOOLTIP_POSTS).collect())
     };
     let days: Vec<_> = (0..HISTORY_DAYS).map(posts_on_day).collect();
-    let runs = days
-        .chunk_by(|(_, previous), (_, next)| previous.iter().map(|post| post.id).eq(next.iter().map(|post| post.id)));
+    let runs = days.chunk_by(|(_, previous), (_, next)| {
+        previous.iter().map(|post| post.id).eq(next.iter().map(|post| post.id))
+    });
 
     html! {
         svg class="posts" viewBox="0 0 900 54" preserveAspectRatio="none" aria-hidden="true" {

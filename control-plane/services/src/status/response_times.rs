@@ -44,7 +44,11 @@ impl CachedResponseTimes {
                 _ => warn!(page = stored.page.name, "a status page lacks its response times"),
             }
         }
-        Self { by_component, page_version: (stored.id, stored.revision), loaded_at: clock::monotonic() }
+        Self {
+            by_component,
+            page_version: (stored.id, stored.revision),
+            loaded_at: clock::monotonic(),
+        }
     }
 
     pub(super) fn is_fresh_for(&self, stored: &StoredPage) -> bool {
@@ -88,8 +92,10 @@ fn render_chart(points: &[Option<Micros>], max: Micros) -> Markup {
     let indexed_points: Vec<_> = points.iter().enumerate().collect();
     for run in indexed_points.split(|(_, micros)| micros.is_none()) {
         let (Some((first, _)), Some((last, _))) = (run.first(), run.last()) else { continue };
-        let y = |micros: &Option<Micros>| HEIGHT - micros.unwrap_or(Micros::ZERO) * (HEIGHT - 6) / max;
-        let path = Vec::from_iter(run.iter().map(|(x, micros)| format!("{x} {}", y(micros)))).join(" ");
+        let y =
+            |micros: &Option<Micros>| HEIGHT - micros.unwrap_or(Micros::ZERO) * (HEIGHT - 6) / max;
+        let path =
+            Vec::from_iter(run.iter().map(|(x, micros)| format!("{x} {}", y(micros)))).join(" ");
         line += &format!("M{path}h0");
         area += &format!("M{path} {last} {HEIGHT} {first} {HEIGHT}z");
     }

@@ -10,7 +10,8 @@ const CARD_STYLE: &str = "background:var(--surface);border:1px solid var(--line)
 const BUTTON_STYLE: &str = "display:inline-block;margin:0 8px 8px 0;padding:10px 16px;font-weight:600;\
                       border-radius:var(--radius);text-decoration:none";
 const CELL_STYLE: &str = "padding:8px 0;border-top:1px solid var(--line)";
-const LABEL_STYLE: &str = "padding-right:16px;font-weight:normal;color:var(--text-3);word-break:normal";
+const LABEL_STYLE: &str =
+    "padding-right:16px;font-weight:normal;color:var(--text-3);word-break:normal";
 
 /// The colour scheme of an email's header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,7 +28,9 @@ impl Tone<'_> {
     fn style(self) -> String {
         match self {
             Self::Down => inline_css_vars("background:var(--alarm);color:var(--on-alarm)"),
-            Self::Warning => inline_css_vars("background:var(--degraded-soft);color:var(--degraded)"),
+            Self::Warning => {
+                inline_css_vars("background:var(--degraded-soft);color:var(--degraded)")
+            }
             Self::Up => inline_css_vars("background:var(--up-ground);color:var(--up)"),
             Self::Neutral => inline_css_vars("background:var(--nav);color:var(--nav-strong)"),
             Self::StatusPage(colour) => {

@@ -12,7 +12,8 @@ pub fn inline_css_vars(css: &str) -> String {
     let mut parts = css.split("var(");
     let mut output = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let resolved = part.split_once(')').and_then(|(name, rest)| Some([light_theme_value(name)?, rest]));
+        let resolved =
+            part.split_once(')').and_then(|(name, rest)| Some([light_theme_value(name)?, rest]));
         output.extend(resolved.unwrap_or(["var(", part]));
     }
     output
@@ -32,7 +33,9 @@ mod tests {
 
     #[test]
     fn known_variables_are_inlined_and_unknown_are_kept() {
-        let css = inline_css_vars("background:var(--surface);margin:var(--s1) var(--s);color:var(--gone)");
+        let css = inline_css_vars(
+            "background:var(--surface);margin:var(--s1) var(--s);color:var(--gone)",
+        );
         assert_eq!(css, "background:#ffffff;margin:4px var(--s);color:var(--gone)");
     }
 

@@ -9,7 +9,7 @@ use hyperverge_control_core::notification::{
     SlackWebhookConfig, WebhookConfig,
 };
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_services::notify::{Notifier, DeliveryTimings, Senders, SigningSecret};
+use hyperverge_control_services::notify::{DeliveryTimings, Notifier, Senders, SigningSecret};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::channel_secrets::encrypt_config;
 use hyperverge_control_store::channels::{self, Channel};
@@ -133,7 +133,12 @@ impl Fixture {
         id
     }
 
-    async fn insert_channel(&self, id: ChannelId, config: ChannelConfig, encrypted_secret: Option<Vec<u8>>) {
+    async fn insert_channel(
+        &self,
+        id: ChannelId,
+        config: ChannelConfig,
+        encrypted_secret: Option<Vec<u8>>,
+    ) {
         let (config, sealed_config) =
             encrypt_config(&self.shared.keys, self.organisation, id, &config).unwrap();
         let channel = Channel {
@@ -174,7 +179,12 @@ impl Fixture {
         self.insert_deliveries(channel, notice, true).await;
     }
 
-    async fn insert_deliveries(&self, channel: ChannelId, notice: &Notice, is_rate_limited: bool) -> Vec<DeliveryId> {
+    async fn insert_deliveries(
+        &self,
+        channel: ChannelId,
+        notice: &Notice,
+        is_rate_limited: bool,
+    ) -> Vec<DeliveryId> {
         let recipients = self.channel(channel).await.config.recipients();
         let mut ids = Vec::new();
         let mut tx = self.shared.store.begin().await.unwrap();
@@ -324,7 +334,10 @@ pub(crate) fn escalated_notice(incident: IncidentId) -> Notice {
 
 pub(crate) async fn deliver(fixture: &Fixture, channel: ChannelId, notice: &Notice) {
     let id = fixture.enqueue_one(channel, notice).await;
-    let delivery =
-        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered || delivery.last_error.is_some()).await;
+    let delivery = fixture
+        .wait_until(id, |delivery| {
+            delivery.state == DeliveryState::Delivered || delivery.last_error.is_some()
+        })
+        .await;
     assert_eq!(delivery.last_error, None);
 }

@@ -1,6 +1,6 @@
 //! Tests the `alertmanager` channel against a real Alertmanager.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, wait_for};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{
@@ -121,10 +121,14 @@ async fn incident_has_one_active_alert_until_resolved() {
     tx.execute("UPDATE incidents SET state = 'resolved', resolved_at = 2", params![])
         .await
         .unwrap();
-    let to_resend =
-        deliveries::list_provider_references(&mut tx, fixture.organisation, channel, Timestamp::UNIX_EPOCH)
-            .await
-            .unwrap();
+    let to_resend = deliveries::list_provider_references(
+        &mut tx,
+        fixture.organisation,
+        channel,
+        Timestamp::UNIX_EPOCH,
+    )
+    .await
+    .unwrap();
     assert!(to_resend.is_empty(), "a repetition could overtake the end");
     tx.commit().await.unwrap();
 

@@ -1,6 +1,6 @@
 //! Tests the email channel against a real SMTP server.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, wait_for};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, opened_notice, resolved_notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_core::notification::limits::MAX_REJECTED_ATTEMPTS;
@@ -122,8 +122,9 @@ async fn smtp_server_change_applies_immediately() {
 async fn rejected_recipient_does_not_affect_others() {
     let mut server = SmtpServer::start().await;
     let fixture = setup(&server).await;
-    let channel =
-        fixture.add_email_channel(&["nobody@example.com", "later@example.com", "ann@example.com"]).await;
+    let channel = fixture
+        .add_email_channel(&["nobody@example.com", "later@example.com", "ann@example.com"])
+        .await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let ids = fixture.enqueue(channel, &opened_notice(clock::new_id())).await;
     assert_eq!(server.next_email().await.to, "ann@example.com");
@@ -182,11 +183,14 @@ async fn slow_server_receives_no_duplicate() {
     // Wait a full lease period. Without lease renewal, the other notifier would take over the
     // delivery.
     wait_for(async || {
-        (fixture.lease_expiry(id).await > initial_expiry.map(|expiry| expiry + TimeDelta::from_secs(3))).then_some(())
+        (fixture.lease_expiry(id).await
+            > initial_expiry.map(|expiry| expiry + TimeDelta::from_secs(3)))
+        .then_some(())
     })
     .await;
     server.accept_slow_email().await;
-    let delivered = fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
+    let delivered =
+        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert_eq!(delivered.attempts, 1);
     for notifier in notifiers {
         notifier.stop().await;
@@ -199,7 +203,10 @@ async fn missing_greeting_times_out_as_unsent() {
     let (port, peer) = spawn_silent_server().await;
     let fixture = Fixture::with_smtp(&format!("smtp://127.0.0.1:{port}")).await;
     let channel = fixture.add_email_channel(&["ann@example.com"]).await;
-    let _notifier = fixture.spawn_notifier(DeliveryTimings { email_timeout: Duration::from_millis(200), ..TEST_TIMINGS });
+    let _notifier = fixture.spawn_notifier(DeliveryTimings {
+        email_timeout: Duration::from_millis(200),
+        ..TEST_TIMINGS
+    });
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     let timed_out = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert!(!timed_out.outcome_unknown, "{timed_out:?}");
@@ -253,7 +260,8 @@ async fn removed_recipient_does_not_receive_queued_email() {
 
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     assert_eq!(server.next_email().await.to, "ben@example.com");
-    let dead_letter = fixture.wait_until(ids[0], |delivery| delivery.state == DeliveryState::Dead).await;
+    let dead_letter =
+        fixture.wait_until(ids[0], |delivery| delivery.state == DeliveryState::Dead).await;
     assert_eq!(dead_letter.last_error.as_deref(), Some("no longer a recipient of the channel"));
     notifier.stop().await;
     assert_eq!(python::remaining_output(server).await, "");
@@ -267,7 +275,8 @@ async fn password_login_requires_trusted_certificate() {
     let key = dir.path().join("key.pem");
     std::fs::write(&certificate, certified.cert.pem()).unwrap();
     std::fs::write(&key, certified.signing_key.serialize_pem()).unwrap();
-    for (tls_mode, scheme, query) in [("at once", "smtps", ""), ("STARTTLS", "smtp", "?tls=required")]
+    for (tls_mode, scheme, query) in
+        [("at once", "smtps", ""), ("STARTTLS", "smtp", "?tls=required")]
     {
         let mut server = SmtpServer::start_with(&[
             ("SMTP_CERTIFICATE", certificate.to_str().unwrap()),
@@ -282,7 +291,11 @@ async fn password_login_requires_trusted_certificate() {
         let channel = fixture.add_email_channel(&["ben@example.com"]).await;
         let notifier_without_ca = fixture.spawn_notifier(TEST_TIMINGS);
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-        let error = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await.last_error.unwrap();
+        let error = fixture
+            .wait_until(id, |delivery| delivery.last_error.is_some())
+            .await
+            .last_error
+            .unwrap();
         assert!(error.starts_with("no TLS with localhost"), "{tls_mode}: {error}");
         assert!(error.contains("add the authority to [tls] ca_file"), "{tls_mode}: {error}");
         notifier_without_ca.stop().await;
@@ -312,7 +325,8 @@ async fn wrong_password_reports_login_error() {
 #[tokio::test]
 async fn required_tls_fails_without_starttls() {
     let server = SmtpServer::start().await;
-    let fixture = Fixture::with_smtp(&format!("smtp://127.0.0.1:{}?tls=required", server.port)).await;
+    let fixture =
+        Fixture::with_smtp(&format!("smtp://127.0.0.1:{}?tls=required", server.port)).await;
     let channel = fixture.add_email_channel(&["ann@example.com"]).await;
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;

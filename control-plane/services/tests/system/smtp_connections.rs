@@ -1,17 +1,20 @@
 //! Tests SMTP OAuth authentication and the SMTP connection limit.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, deliver, opened_notice, wait_for};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, deliver, opened_notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Secret;
 use hyperverge_test_servers::python::SmtpServer;
-use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
 use tokio::net::TcpListener;
 
 #[tokio::test]
 async fn oauth_login_reuses_access_token() {
     let mut server = SmtpServer::start_with(&[("SMTP_PASSWORD", "t0ken")]).await;
-    let token_server =
-        MockReceiver::start([MockResponse::Text(200, r#"{"access_token":"t0ken","expires_in":3599}"#)]).await;
+    let token_server = MockReceiver::start([MockResponse::Text(
+        200,
+        r#"{"access_token":"t0ken","expires_in":3599}"#,
+    )])
+    .await;
     let fixture =
         Fixture::with_smtp(&format!("smtp://ann%40example.com@127.0.0.1:{}", server.port)).await;
     fixture.configure(|settings| {
@@ -35,7 +38,8 @@ async fn oauth_login_reuses_access_token() {
 #[tokio::test]
 async fn rejected_access_token_reports_server_error() {
     let server = SmtpServer::start_with(&[("SMTP_PASSWORD", "t0ken")]).await;
-    let token_server = MockReceiver::start([MockResponse::Text(200, r#"{"access_token":"other"}"#)]).await;
+    let token_server =
+        MockReceiver::start([MockResponse::Text(200, r#"{"access_token":"other"}"#)]).await;
     let fixture =
         Fixture::with_smtp(&format!("smtp://ann%40example.com@127.0.0.1:{}", server.port)).await;
     fixture.configure(|settings| {
@@ -46,7 +50,8 @@ async fn rejected_access_token_reports_server_error() {
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let channel = fixture.add_email_channel(&["ben@example.com"]).await;
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let error = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await.last_error.unwrap();
+    let error =
+        fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await.last_error.unwrap();
     assert!(error.contains("Username and Password not accepted"), "{error}");
 }
 
@@ -54,8 +59,9 @@ async fn rejected_access_token_reports_server_error() {
 async fn concurrent_smtp_connections_are_limited_to_three() {
     let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let fixture = Fixture::with_smtp(&format!("smtp://{}", server.local_addr().unwrap())).await;
-    let channel =
-        fixture.add_email_channel(&["a@example.com", "b@example.com", "c@example.com", "d@example.com"]).await;
+    let channel = fixture
+        .add_email_channel(&["a@example.com", "b@example.com", "c@example.com", "d@example.com"])
+        .await;
     let ids = fixture.enqueue(channel, &opened_notice(clock::new_id())).await;
     let _notifier = fixture.spawn_notifier(Default::default());
     let mut connections = Vec::new();

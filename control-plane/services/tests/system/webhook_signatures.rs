@@ -1,13 +1,13 @@
 //! Webhook signatures, verified with the published Standard Webhooks library.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, opened_notice, resolved_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::DeliveryState;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::{rotate_signing_keys, send_test};
 use hyperverge_control_store::channels;
 use hyperverge_test_servers::python;
-use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
 use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
@@ -107,7 +107,8 @@ async fn rotated_secret_stays_valid_during_grace_period() {
         let mut channel = fixture.channel(id).await;
         let expires_at = Some(clock::wall() + grace);
         let secret =
-            rotate_signing_keys(&fixture.shared.keys, &mut channel, expires_at, &mut clock::rng()).unwrap();
+            rotate_signing_keys(&fixture.shared.keys, &mut channel, expires_at, &mut clock::rng())
+                .unwrap();
         let mut tx = fixture.shared.store.begin().await.unwrap();
         assert!(channels::update(&mut tx, &channel, channel.revision).await.unwrap());
         tx.commit().await.unwrap();

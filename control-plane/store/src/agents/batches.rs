@@ -1,7 +1,7 @@
 //! Locks the spool lanes of many agents at once, and advances them as batches are stored.
 
 use super::{AgentState, Batch};
-use crate::{Row, StoreError, Tx, encode_json_bytes, encode_json_uuid, encode_json_rows};
+use crate::{Row, StoreError, Tx, encode_json_bytes, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;

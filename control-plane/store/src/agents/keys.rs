@@ -21,7 +21,11 @@ pub async fn announce_key(tx: &mut Tx, agent: &Agent, key_id: &str) -> Result<()
 }
 
 /// Replaces the agent's key with the key that it announced.
-pub async fn activate_next_key(tx: &mut Tx, agent: &Agent, public_key: &[u8]) -> Result<(), StoreError> {
+pub async fn activate_next_key(
+    tx: &mut Tx,
+    agent: &Agent,
+    public_key: &[u8],
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE agents SET public_key = $4, key_id = next_key_id, next_key_id = NULL
         WHERE organisation_id = $1 AND id = $2 AND next_key_id = $3";
     let values = params![agent.organisation_id, &agent.id, agent.next_key_id.clone(), public_key];
@@ -40,7 +44,11 @@ pub async fn rotated_keys(
 }
 
 /// Records which control plane keys the agent trusts.
-pub async fn set_trusted_keys(tx: &mut Tx, id: &str, trusted: &Fingerprints) -> Result<(), StoreError> {
+pub async fn set_trusted_keys(
+    tx: &mut Tx,
+    id: &str,
+    trusted: &Fingerprints,
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE agents SET trusted_keys = $2 WHERE id = $1";
     tx.execute(SQL, params![id, trusted.to_string()]).await.map(drop)
 }

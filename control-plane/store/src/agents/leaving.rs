@@ -14,7 +14,8 @@ pub async fn record_shutdown(
 ) -> Result<bool, StoreError> {
     const MARK_LEFT: &str = "UPDATE agents SET has_left = TRUE
         WHERE organisation_id = $1 AND id = $2 AND session_id = $3 RETURNING region_id";
-    const FIND_ONLINE_PEER: &str = "SELECT id FROM agents WHERE organisation_id = $1 AND region_id = $2
+    const FIND_ONLINE_PEER: &str =
+        "SELECT id FROM agents WHERE organisation_id = $1 AND region_id = $2
         AND state = 'enrolled' AND last_heartbeat_at IS NOT NULL AND lost_at IS NULL
         AND NOT has_left LIMIT 1";
 

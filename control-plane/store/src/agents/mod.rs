@@ -16,15 +16,16 @@ use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::{AgentSessionId, EnrollmentTokenId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-pub use batches::{LockedLane, insert_batches, lock_lanes, advance_complete_through};
+pub use batches::{LockedLane, advance_complete_through, insert_batches, lock_lanes};
 pub use keys::{
-    list_all_enrolled, announce_key, find_by_key, rotated_keys, set_trusted_keys, trusted_keys, activate_next_key,
+    activate_next_key, announce_key, find_by_key, list_all_enrolled, rotated_keys,
+    set_trusted_keys, trusted_keys,
 };
-pub use lanes::{Batch, LaneCursor, find_batch, lane_cursors, advance_lane};
+pub use lanes::{Batch, LaneCursor, advance_lane, find_batch, lane_cursors};
 pub use leaving::{record_shutdown, set_draining};
 pub use presence::{
-    Heartbeat, AgentHello, start_session, list_heartbeats, lock_processes, mark_distrusted, mark_online, mark_offline,
-    mark_trusted, list_trust_states,
+    AgentHello, Heartbeat, list_heartbeats, list_trust_states, lock_processes, mark_distrusted,
+    mark_offline, mark_online, mark_trusted, start_session,
 };
 pub use reports::{SessionReport, store_reports};
 
@@ -122,10 +123,12 @@ pub struct NewAgent<'a> {
 ///
 /// Returns [`StoreError::Conflict`] if the key is already enrolled.
 pub async fn enroll(tx: &mut Tx, agent: &NewAgent<'_>, now: Timestamp) -> Result<(), StoreError> {
-    const INSERT_AGENT: &str = "INSERT INTO agents (organisation_id, id, public_key, region_id, state,
+    const INSERT_AGENT: &str =
+        "INSERT INTO agents (organisation_id, id, public_key, region_id, state,
             host_name, version, capabilities, enrolled_at)
         VALUES ($1, $2, $3, $4, 'enrolled', $5, $6, '[]', $7)";
-    const INSERT_LANES: &str = "INSERT INTO agent_lanes (organisation_id, agent_id, lane, next_number)
+    const INSERT_LANES: &str =
+        "INSERT INTO agent_lanes (organisation_id, agent_id, lane, next_number)
         VALUES ($1, $2, 1, 1), ($1, $2, 2, 1)";
     const UPDATE_REGION: &str = "UPDATE regions SET first_agent_at = $3
         WHERE organisation_id = $1 AND id = $2 AND first_agent_at IS NULL";
@@ -189,7 +192,8 @@ pub async fn set_state(
 
     if state == AgentState::Revoked {
         let now = tx.now().await?;
-        super::votes::sync_region_revocation(tx, organisation_id, row.get("region_id")?, now).await?;
+        super::votes::sync_region_revocation(tx, organisation_id, row.get("region_id")?, now)
+            .await?;
     }
     Ok(true)
 }

@@ -3,7 +3,7 @@
 //! Updates from many sessions are batched, because each write blocks result ingest.
 
 use crate::params;
-use crate::{Dialect, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{Dialect, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;

@@ -4,7 +4,7 @@
 //! incident state, so a concurrently added mark is never lost.
 
 use crate::limits::MAX_GROUP_UPDATE_DELAY;
-use crate::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows, states};
+use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, states};
 use crate::{from_row, params};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
@@ -64,8 +64,12 @@ pub async fn mark_monitor(
 
 /// Replaces the wildcard marks from [`mark_all_open`] with one mark per incident group or ungrouped
 /// incident.
-pub async fn expand_wildcards(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
-    const DELETE_WILDCARDS: &str = "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id = $2";
+pub async fn expand_wildcards(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<(), StoreError> {
+    const DELETE_WILDCARDS: &str =
+        "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id = $2";
     const INSERT_PER_LEAD: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT $1, lead_id, $2, 0 FROM (SELECT DISTINCT COALESCE(g.lead_incident_id, i.id) AS lead_id
             FROM incidents i
@@ -97,8 +101,11 @@ pub async fn list_due(
     const SELECT_LEGACY: &str = "SELECT organisation_id, id AS incident_id FROM incidents
         WHERE resolved_at IS NULL AND announced_at IS NULL AND (paged OR told_quietly) LIMIT $1";
 
-    let defer_from =
-        if states::is_catching_up(tx, now).await? { now - MAX_GROUP_UPDATE_DELAY } else { Timestamp::MAX };
+    let defer_from = if states::is_catching_up(tx, now).await? {
+        now - MAX_GROUP_UPDATE_DELAY
+    } else {
+        Timestamp::MAX
+    };
     let mut rows = tx.fetch_all(SELECT_MARKED, params![now, limit, defer_from]).await?;
     rows.extend(tx.fetch_all(SELECT_LEGACY, params![limit]).await?);
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("incident_id")?))).collect()
@@ -127,7 +134,10 @@ pub async fn list_for_groups(
 }
 
 fn mark_from_row(row: &Row) -> Result<StoredMark, StoreError> {
-    Ok((row.get("id")?, from_row!(row => ReconcileRequest { get: incident_id, due_at, announced_since; })))
+    Ok((
+        row.get("id")?,
+        from_row!(row => ReconcileRequest { get: incident_id, due_at, announced_since; }),
+    ))
 }
 
 pub async fn delete(

@@ -6,9 +6,9 @@
 pub mod marks;
 mod reception;
 
-pub use reception::{load_delivery_statuses, find_undelivered};
+pub use reception::{find_undelivered, load_delivery_statuses};
 
-use super::{Row, StoreError, Tx, to_json_column, encode_json_uuid, encode_json_rows};
+use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, to_json_column};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{AlertKey, AlertMembership, Outbox};
@@ -31,8 +31,21 @@ pub async fn load_members(
     let select_by_lead = crate::among!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND NOT is_ended AND incident_id <> lead_id AND lead_id ", uuids "$2", "");
 
-    let mut members = tx.fetch_as(select_by_incident, params![organisation_id, incident_ids.to_vec()], member_from_row).await?;
-    members.extend(tx.fetch_as(select_by_lead, params![organisation_id, incident_ids.to_vec()], member_from_row).await?);
+    let mut members = tx
+        .fetch_as(
+            select_by_incident,
+            params![organisation_id, incident_ids.to_vec()],
+            member_from_row,
+        )
+        .await?;
+    members.extend(
+        tx.fetch_as(
+            select_by_lead,
+            params![organisation_id, incident_ids.to_vec()],
+            member_from_row,
+        )
+        .await?,
+    );
     Ok(members)
 }
 

@@ -28,7 +28,8 @@ pub async fn load_delivery_statuses(
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE m.organisation_id = $1 AND m.incident_id ", uuids "$2", " GROUP BY m.incident_id, m.channel_id");
 
-    let mut statuses: BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>> = BTreeMap::new();
+    let mut statuses: BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>> =
+        BTreeMap::new();
     if incident_ids.is_empty() {
         return Ok(statuses);
     }

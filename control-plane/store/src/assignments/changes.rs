@@ -2,7 +2,7 @@
 
 use super::Assignment;
 use crate::params;
-use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;

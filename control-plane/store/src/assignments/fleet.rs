@@ -141,9 +141,11 @@ pub async fn list_for_failing_monitors(
 
     let monitor_ids = failing.iter().map(|(monitor_id, _)| *monitor_id).collect();
     let current = super::list_current(tx, organisation_id, monitor_ids).await?.into_iter();
-    let with_results = current.filter(|assignment| assignment.able_at.is_some() && assignment.refusal.is_none()).map(|assignment| {
-        let is_failing = failing.contains(&(assignment.monitor_id, assignment.region_id));
-        (assignment.into(), is_failing)
-    });
+    let with_results = current
+        .filter(|assignment| assignment.able_at.is_some() && assignment.refusal.is_none())
+        .map(|assignment| {
+            let is_failing = failing.contains(&(assignment.monitor_id, assignment.region_id));
+            (assignment.into(), is_failing)
+        });
     Ok(with_results.collect())
 }

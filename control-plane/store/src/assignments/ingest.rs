@@ -69,11 +69,11 @@ struct AssignmentRow {
     first_slot: i64,
     last_slot: Option<i64>,
     #[serde(rename = "anchor_ms")]
-anchor: Timestamp,
+    anchor: Timestamp,
     #[serde(rename = "interval_ms")]
-interval: TimeDelta,
+    interval: TimeDelta,
     #[serde(rename = "first_due_ms")]
-first_due: Option<Timestamp>,
+    first_due: Option<Timestamp>,
     refusal: Option<String>,
     has_refused: Option<u8>,
     monitor_id: MonitorId,

@@ -16,17 +16,23 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 pub use changes::{assign, unassign};
-pub use fleet::{Fleet, FleetAgent, count_for_agent, load_fleet, list_for_failing_monitors, list_active_regions};
+pub use fleet::{
+    Fleet, FleetAgent, count_for_agent, list_active_regions, list_for_failing_monitors, load_fleet,
+};
 pub use ingest::{AgentAssignment, load_by_agent};
-pub use monitors::{AssignedMonitor, PlannedMonitor, load_assigned_monitors, list_monitor_ids, load_monitors};
-pub use refusals::{mark_rejections_stale, record_rejections, list_rejections};
+pub use monitors::{
+    AssignedMonitor, PlannedMonitor, list_monitor_ids, load_assigned_monitors, load_monitors,
+};
+pub use refusals::{list_rejections, mark_rejections_stale, record_rejections};
 pub use sets::part_encryption_context;
 pub use sets::{
-    SetHeader, StoredSet, update_set, invalidate_set, due_for_renewal, load_set_if_newer, replace_set, load_set_header,
-    latest_set_versions,
+    SetHeader, StoredSet, due_for_renewal, invalidate_set, latest_set_versions, load_set_header,
+    load_set_if_newer, replace_set, update_set,
 };
-pub use signatures::{record_signing_keys, find_stale_signatures};
-pub use unplanned::{UnplannedMonitor, add_unplanned, is_change_propagating, remove_unplanned, list_unplanned};
+pub use signatures::{find_stale_signatures, record_signing_keys};
+pub use unplanned::{
+    UnplannedMonitor, add_unplanned, is_change_propagating, list_unplanned, remove_unplanned,
+};
 
 /// The assignment of a monitor to one agent in a region.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -92,7 +98,11 @@ pub async fn list_current(
     let sql = crate::among!(tx, "SELECT * FROM assignments
         WHERE organisation_id = $1 AND ended_at IS NULL AND monitor_id ", uuids "$2",
         " ORDER BY monitor_id, region_id");
-    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(assignment_from_row).collect()
+    tx.fetch_all(sql, params![organisation_id, monitor_ids])
+        .await?
+        .iter()
+        .map(assignment_from_row)
+        .collect()
 }
 
 /// Returns the most recently ended assignment for each monitor and region that is currently
@@ -111,7 +121,11 @@ pub async fn list_latest_ended(
                 AND b.region_id = a.region_id AND (b.ended_at IS NULL
                     OR (b.revision = a.revision AND b.first_slot > a.first_slot)))
             AND a.monitor_id ", uuids "$2", " ORDER BY a.monitor_id, a.region_id, a.last_slot");
-    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(assignment_from_row).collect()
+    tx.fetch_all(sql, params![organisation_id, monitor_ids])
+        .await?
+        .iter()
+        .map(assignment_from_row)
+        .collect()
 }
 
 fn assignment_from_row(row: &Row) -> Result<Assignment, StoreError> {

@@ -112,7 +112,13 @@ pub async fn load_assigned_monitors(
                 anchor: row.get("anchor_ms")?,
                 interval: row.get("interval_ms")?,
                 first_due: row.get("first_due_ms")?,
-                spec: specs::decrypt(keys, organisation_id, monitor_id, &redacted, encrypted.as_deref()),
+                spec: specs::decrypt(
+                    keys,
+                    organisation_id,
+                    monitor_id,
+                    &redacted,
+                    encrypted.as_deref(),
+                ),
             })
         })
         .collect()

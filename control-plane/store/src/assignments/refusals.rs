@@ -1,6 +1,6 @@
 //! Tracks which agents have rejected a monitor, so that the planner can prefer other agents.
 
-use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
 use hyperverge_control_core::assignment::AssignmentRejection;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
@@ -36,7 +36,8 @@ pub async fn record_rejections(
     let rows = encode_json_rows(changed.iter().map(|((monitor_id, revision), is_rejected)| {
         json!({ "monitor_id": encode_json_uuid(*monitor_id), "revision": revision, "refuses": is_rejected })
     }));
-    tx.execute(update_assignments, params![organisation_id, region_id, agent_id, rows.clone()]).await?;
+    tx.execute(update_assignments, params![organisation_id, region_id, agent_id, rows.clone()])
+        .await?;
     tx.execute(enqueue_replan, params![organisation_id, rows]).await.map(drop)
 }
 

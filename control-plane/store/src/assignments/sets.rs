@@ -51,7 +51,9 @@ pub async fn load_set_if_newer(
     const SELECT_PARTS: &str = "SELECT sealed_payload FROM assignment_set_parts
         WHERE organisation_id = $1 AND agent_id = $2 ORDER BY part";
 
-    let Some(row) = tx.fetch_optional(SELECT_SET, params![organisation_id, agent_id, agent_version]).await? else {
+    let Some(row) =
+        tx.fetch_optional(SELECT_SET, params![organisation_id, agent_id, agent_version]).await?
+    else {
         return Ok(None);
     };
 
@@ -164,7 +166,8 @@ async fn write_set(
         return Ok(false);
     }
 
-    tx.execute(DELETE_EXTRA_PARTS, params![organisation_id, agent_id, saturating_i64(part_count)]).await?;
+    tx.execute(DELETE_EXTRA_PARTS, params![organisation_id, agent_id, saturating_i64(part_count)])
+        .await?;
     for (part, payload) in changed_parts {
         let part = saturating_i64(*part);
         let context = part_encryption_context(organisation_id, agent_id, part);
@@ -183,7 +186,11 @@ fn encode_ids(ids: &[MonitorId]) -> Vec<u8> {
 }
 
 /// Returns the encryption context that binds a part's ciphertext to its agent and index.
-pub fn part_encryption_context(organisation_id: OrganisationId, agent_id: &str, part: i64) -> String {
+pub fn part_encryption_context(
+    organisation_id: OrganisationId,
+    agent_id: &str,
+    part: i64,
+) -> String {
     format!("set/{organisation_id}/{agent_id}/{part}")
 }
 
@@ -231,7 +238,13 @@ pub async fn invalidate_set(
         SET issued_at = 0, content_hash = $4, content_version = $5
         WHERE organisation_id = $1 AND agent_id = $2 AND version < $3 AND content_version < $5";
     let empty_hash: &[u8] = &[];
-    let values = params![organisation_id, agent_id, agent_version, empty_hash, agent_version.saturating_add(1)];
+    let values = params![
+        organisation_id,
+        agent_id,
+        agent_version,
+        empty_hash,
+        agent_version.saturating_add(1)
+    ];
     Ok(tx.execute(SQL, values).await? == 1)
 }
 

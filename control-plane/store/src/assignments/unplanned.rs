@@ -4,7 +4,7 @@
 //! writes the plan.
 
 use crate::params;
-use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
@@ -27,7 +27,9 @@ pub async fn add_unplanned(
         "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
         SELECT $1, l.id, l.revision FROM listed l WHERE TRUE
         ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET revision = excluded.revision");
-    let rows = monitors.iter().map(|(id, revision)| json!({ "id": encode_json_uuid(*id), "revision": revision }));
+    let rows = monitors
+        .iter()
+        .map(|(id, revision)| json!({ "id": encode_json_uuid(*id), "revision": revision }));
     tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 

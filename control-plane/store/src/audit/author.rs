@@ -20,7 +20,10 @@ pub struct Author {
 impl Author {
     /// Creates the author for a user who acts on their own account without a session.
     pub fn from_user(user: &User, network: Network) -> Self {
-        Self { id: user.id, ..Self::unauthenticated(user.organisation, user.email.clone(), network) }
+        Self {
+            id: user.id,
+            ..Self::unauthenticated(user.organisation, user.email.clone(), network)
+        }
     }
 
     /// Creates the author for a sign-in attempt, which may not match any account.

@@ -1,7 +1,7 @@
 //! Writes the audit log entries for a bulk request using only two statements.
 
 use super::{AuditEvent, Author};
-use crate::{StoreError, Tx, encode_json_uuid, params, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, params};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::AuditEntryId;
 use hyperverge_control_core::people::Caller;

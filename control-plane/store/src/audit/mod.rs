@@ -6,7 +6,7 @@ mod people;
 
 pub use author::Author;
 pub use batch::record_all;
-pub use people::{record_user_action, record_rejected_sign_in, record_role_change, record_sign_in};
+pub use people::{record_rejected_sign_in, record_role_change, record_sign_in, record_user_action};
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -58,12 +58,20 @@ pub async fn record(tx: &mut Tx, caller: &Caller, event: AuditEvent<'_>) -> Resu
 }
 
 /// Records an action on behalf of `author`, who need not be an API caller.
-pub async fn record_as(tx: &mut Tx, author: &Author, event: AuditEvent<'_>) -> Result<(), StoreError> {
+pub async fn record_as(
+    tx: &mut Tx,
+    author: &Author,
+    event: AuditEvent<'_>,
+) -> Result<(), StoreError> {
     insert(tx, author, event).await.map(drop)
 }
 
 /// Inserts an audit log entry and returns its ID.
-async fn insert(tx: &mut Tx, author: &Author, event: AuditEvent<'_>) -> Result<AuditEntryId, StoreError> {
+async fn insert(
+    tx: &mut Tx,
+    author: &Author,
+    event: AuditEvent<'_>,
+) -> Result<AuditEntryId, StoreError> {
     // Copy the actor's current name into the entry, because the user or token may later be removed.
     const SQL: &str =
         "INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action,

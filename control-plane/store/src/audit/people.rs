@@ -21,7 +21,8 @@ pub async fn record_user_action(
     user: &User,
     changes: Diff,
 ) -> Result<(), StoreError> {
-    let event = AuditEvent { action, kind: "person", id: user.id.to_string(), name: &user.email, changes };
+    let event =
+        AuditEvent { action, kind: "person", id: user.id.to_string(), name: &user.email, changes };
     record_as(tx, author, event).await
 }
 
@@ -45,7 +46,8 @@ pub async fn record_sign_in(
 ) -> Result<(), StoreError> {
     let id = user.id.to_string();
     let changes = Diff::added(&Field::Method(method));
-    let event = AuditEvent { action: "signed in", kind: SIGN_IN_KIND, id, name: &user.email, changes };
+    let event =
+        AuditEvent { action: "signed in", kind: SIGN_IN_KIND, id, name: &user.email, changes };
     record_as(tx, &Author::from_user(user, network), event).await
 }
 
@@ -68,5 +70,10 @@ pub async fn record_rejected_sign_in(
     }
 
     let id = if author.id.is_nil() { String::new() } else { author.id.to_string() };
-    record_as(tx, author, AuditEvent { action: REJECTED_ACTION, kind: SIGN_IN_KIND, id, name, changes }).await
+    record_as(
+        tx,
+        author,
+        AuditEvent { action: REJECTED_ACTION, kind: SIGN_IN_KIND, id, name, changes },
+    )
+    .await
 }

@@ -63,7 +63,8 @@ pub async fn load_history(
     limit: i64,
 ) -> Result<ConfirmationHistory, StoreError> {
     let mut rounds = load_rounds(tx, organisation_id, monitor_id, time_range, limit + 1).await?;
-    let mut skipped = load_skipped_rounds(tx, organisation_id, monitor_id, time_range, limit + 1).await?;
+    let mut skipped =
+        load_skipped_rounds(tx, organisation_id, monitor_id, time_range, limit + 1).await?;
 
     let max_len = usize::try_from(limit).unwrap_or(usize::MAX);
     let has_more = rounds.len().max(skipped.len()) > max_len;

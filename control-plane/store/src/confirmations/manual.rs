@@ -3,7 +3,7 @@
 //! For compatibility with older agents, these are stored as confirmation rounds with no failing
 //! region or agent. They never delay failure-triggered rounds.
 
-use super::{ConfirmationTarget, NewConfirmation, start_round, confirmation_targets};
+use super::{ConfirmationTarget, NewConfirmation, confirmation_targets, start_round};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ConfirmationId, OrganisationId, RegionId};
@@ -32,7 +32,8 @@ pub async fn start_manual_round(
     round: &NewConfirmation,
     capability: &str,
 ) -> Result<ConfirmationId, StoreError> {
-    const SELECT_ACTIVE: &str = "SELECT id FROM bursts WHERE organisation_id = $1 AND monitor_id = $2
+    const SELECT_ACTIVE: &str =
+        "SELECT id FROM bursts WHERE organisation_id = $1 AND monitor_id = $2
             AND revision = $3 AND settled_at IS NULL AND expires_at > $4";
     let values = params![organisation_id, round.monitor_id, round.revision, round.requested_at];
     if let Some(row) = tx.fetch_optional(SELECT_ACTIVE, values).await? {
@@ -40,11 +41,15 @@ pub async fn start_manual_round(
     }
 
     let is_eligible = |target: &ConfirmationTarget| {
-        target.revision == round.revision && target.capabilities.iter().any(|name| name == capability)
+        target.revision == round.revision
+            && target.capabilities.iter().any(|name| name == capability)
     };
     let targets = confirmation_targets(tx, organisation_id, Vec::from([round.monitor_id])).await?;
-    let regions: Vec<(RegionId, String)> =
-        targets.into_iter().filter(is_eligible).map(|target| (target.region_id, target.agent_id)).collect();
+    let regions: Vec<(RegionId, String)> = targets
+        .into_iter()
+        .filter(is_eligible)
+        .map(|target| (target.region_id, target.agent_id))
+        .collect();
     if !regions.is_empty() {
         start_round(tx, organisation_id, round, &regions).await?;
     }

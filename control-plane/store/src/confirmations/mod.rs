@@ -13,12 +13,12 @@
 //! result locks the round's row. Without that lock, two regions responding concurrently would each
 //! miss the other's result, and neither would close the round. Rounds are locked in ID order.
 
-mod responses;
 mod history;
-mod orders;
 mod manual;
+mod orders;
+mod responses;
 
-use super::{StoreError, Tx, encode_json_uuid, encode_json_rows};
+use super::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::confirmation::{LastConfirmation, RECHECK_ORIGIN};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
@@ -26,13 +26,17 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-pub use responses::{RegionTally, record_results, any_expired, close_expired, load_agent_orders};
-pub use history::{ConfirmationHistory, ConfirmationRound, SkippedRound, RegionOrder, load_history};
+pub use history::{
+    ConfirmationHistory, ConfirmationRound, RegionOrder, SkippedRound, load_history,
+};
 pub use hyperverge_control_core::evaluation::{
     ConfirmationTarget, NewConfirmation, SkippedConfirmation,
 };
-pub use orders::{OpenOrder, OrderKind, UnsignedOrder, list_open_orders, store_envelope, mark_sent, list_unsigned};
-pub use manual::{load_round_progress, start_manual_round, count_manual_rounds};
+pub use manual::{count_manual_rounds, load_round_progress, start_manual_round};
+pub use orders::{
+    OpenOrder, OrderKind, UnsignedOrder, list_open_orders, list_unsigned, mark_sent, store_envelope,
+};
+pub use responses::{RegionTally, any_expired, close_expired, load_agent_orders, record_results};
 
 /// The reason a confirmation round was closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -133,10 +137,12 @@ pub async fn start_round(
     round: &NewConfirmation,
     regions: &[(RegionId, String)],
 ) -> Result<(), StoreError> {
-    const INSERT_ROUND: &str = "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
+    const INSERT_ROUND: &str =
+        "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
             agent_id, host, failures, asked_at, expires_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
-    const INSERT_ORDER: &str = "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
+    const INSERT_ORDER: &str =
+        "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
             expires_at, failures, successes)
         VALUES ($1, $2, $3, $4, $5, 0, 0)";
 

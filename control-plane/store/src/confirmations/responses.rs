@@ -71,7 +71,15 @@ pub async fn record_results(
         let required_failures: i64 = row.get("failures")?;
         for (region_id, tally) in tallies.get(&id).into_iter().flatten() {
             let RegionTally { failures, succeeded } = *tally;
-            let values = params![organisation_id, id, *region_id, failures, succeeded, required_failures, now];
+            let values = params![
+                organisation_id,
+                id,
+                *region_id,
+                failures,
+                succeeded,
+                required_failures,
+                now
+            ];
             tx.execute(UPDATE_ORDER, values).await?;
         }
     }

@@ -7,7 +7,7 @@
 //! The deliveries for one incident and recipient form a queue. Only the head of each queue is
 //! locked, so replicas never send from the same queue concurrently and never block each other.
 
-use super::{Delivery, read_attempts, collect, delivery_from_row};
+use super::{Delivery, collect, delivery_from_row, read_attempts};
 use crate::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId, ProcessId};
@@ -86,8 +86,10 @@ pub async fn claim(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<ClaimedDeliv
     }
 
     let summary_count = claimed.len();
-    let (sole_deliveries, other_heads): (Vec<_>, Vec<_>) =
-        lock_queue_heads(tx, claim).await?.into_iter().partition(|(_, is_sole_delivery)| *is_sole_delivery);
+    let (sole_deliveries, other_heads): (Vec<_>, Vec<_>) = lock_queue_heads(tx, claim)
+        .await?
+        .into_iter()
+        .partition(|(_, is_sole_delivery)| *is_sole_delivery);
     claimed.extend(lease_deliveries(tx, claim, sole_deliveries).await?);
 
     for (head, _) in other_heads {
@@ -167,7 +169,10 @@ macro_rules! ended {
 /// due.
 ///
 /// Each delivery is paired with `true` if it is the only delivery in its queue.
-async fn lock_queue_heads(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<(Delivery, bool)>, StoreError> {
+async fn lock_queue_heads(
+    tx: &mut Tx,
+    claim: &ClaimRequest,
+) -> Result<Vec<(Delivery, bool)>, StoreError> {
     let mut heads = Vec::new();
     for sql in [
         tx.for_update(due!(""), due!(" FOR UPDATE OF d SKIP LOCKED")),
@@ -184,7 +189,11 @@ async fn lock_queue_heads(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<(Deli
     Ok(heads)
 }
 
-async fn load_queue(tx: &mut Tx, head: &Delivery, now: Timestamp) -> Result<Vec<LaneRow>, StoreError> {
+async fn load_queue(
+    tx: &mut Tx,
+    head: &Delivery,
+    now: Timestamp,
+) -> Result<Vec<LaneRow>, StoreError> {
     const SQL: &str = "SELECT id, event_number, kind, state, attempts, next_at, lease_until,
             outcome_unknown, replayed_at
         FROM deliveries
@@ -219,7 +228,11 @@ async fn supersede(tx: &mut Tx, claim: &ClaimRequest, id: DeliveryId) -> Result<
     Ok(())
 }
 
-async fn lease_delivery(tx: &mut Tx, claim: &ClaimRequest, mut delivery: Delivery) -> Result<ClaimedDelivery, StoreError> {
+async fn lease_delivery(
+    tx: &mut Tx,
+    claim: &ClaimRequest,
+    mut delivery: Delivery,
+) -> Result<ClaimedDelivery, StoreError> {
     const SQL: &str = "UPDATE deliveries SET attempts = $3, fence = $4, outcome_unknown = TRUE,
             lease_holder = $5, lease_until = $6, notice = $7
         WHERE organisation_id = $1 AND id = $2";

@@ -4,7 +4,7 @@ use super::claim::ClaimRequest;
 use super::{Delivery, NewDelivery, delivery_from_row};
 use crate::params;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::notification::pace::{self, RecentMessages, RATE_WINDOW};
+use hyperverge_control_core::notification::pace::{self, RATE_WINDOW, RecentMessages};
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use std::collections::BTreeMap;
 
@@ -14,7 +14,11 @@ const MAX_SUMMARY_SIZE: i64 = 500;
 /// Postpones a new delivery if its recipient has recently received many notifications.
 ///
 /// `non_critical_count` is the number of non-critical deliveries created in the same batch.
-pub async fn throttle(tx: &mut Tx, delivery: &NewDelivery<'_>, non_critical_count: usize) -> Result<(), StoreError> {
+pub async fn throttle(
+    tx: &mut Tx,
+    delivery: &NewDelivery<'_>,
+    non_critical_count: usize,
+) -> Result<(), StoreError> {
     const SELECT_RECENT: &str = "SELECT
             COUNT(CASE WHEN state <> 'superseded'
                 AND NOT (state = 'pending' AND attempts = 0 AND next_at > created_at)
@@ -27,9 +31,16 @@ pub async fn throttle(tx: &mut Tx, delivery: &NewDelivery<'_>, non_critical_coun
         "UPDATE deliveries SET next_at = $3 WHERE organisation_id = $1 AND id = $2";
 
     let since = delivery.now - RATE_WINDOW;
-    let mut values = params![delivery.organisation_id, delivery.channel_id, delivery.recipient, since, delivery.id];
+    let mut values = params![
+        delivery.organisation_id,
+        delivery.channel_id,
+        delivery.recipient,
+        since,
+        delivery.id
+    ];
     // A past reminder only counts when throttling a reminder for a different incident.
-    values.extend(params![delivery.notice.kind == NoticeKind::Reminder, delivery.notice.incident_id]);
+    values
+        .extend(params![delivery.notice.kind == NoticeKind::Reminder, delivery.notice.incident_id]);
     let Some(row) = tx.fetch_optional(SELECT_RECENT, values).await? else { return Ok(()) };
 
     let recent = RecentMessages {
@@ -66,7 +77,10 @@ macro_rules! collected {
 ///
 /// The recipient's last delivery carries the summary, and the other deliveries are marked as
 /// superseded.
-pub(super) async fn build_summaries(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<Delivery>, StoreError> {
+pub(super) async fn build_summaries(
+    tx: &mut Tx,
+    claim: &ClaimRequest,
+) -> Result<Vec<Delivery>, StoreError> {
     let sql = tx.for_update(collected!(""), collected!(" FOR UPDATE OF d SKIP LOCKED"));
     let values = params![claim.organisation_id, claim.channel_id, claim.now, MAX_SUMMARY_SIZE];
     let mut by_recipient: BTreeMap<String, Vec<Delivery>> = BTreeMap::new();
@@ -77,7 +91,8 @@ pub(super) async fn build_summaries(tx: &mut Tx, claim: &ClaimRequest) -> Result
 
     let mut summaries = Vec::new();
     for mut deliveries in by_recipient.into_values().filter(|group| group.len() > 1) {
-        let notices: Vec<Notice> = deliveries.iter().map(|delivery| delivery.notice.clone()).collect();
+        let notices: Vec<Notice> =
+            deliveries.iter().map(|delivery| delivery.notice.clone()).collect();
         let Some(mut summary) = deliveries.pop() else { continue };
         summary.notice = pace::build_digest(&notices).unwrap_or(summary.notice);
         for delivery in &deliveries {

@@ -4,7 +4,7 @@
 
 use super::ClaimedDelivery;
 use crate::params;
-use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use hyperverge_control_core::ids::{DeliveryId, ProcessId};
 use hyperverge_control_core::notification::{DeliveryUpdate, NextStep};
 use hyperverge_control_core::time::Timestamp;
@@ -71,7 +71,11 @@ pub async fn finish_attempt(
 }
 
 /// Extends a delivery's lease. Returns `false` if the lease was lost to another process.
-pub async fn renew_lease(tx: &mut Tx, claimed: &ClaimedDelivery, until: Timestamp) -> Result<bool, StoreError> {
+pub async fn renew_lease(
+    tx: &mut Tx,
+    claimed: &ClaimedDelivery,
+    until: Timestamp,
+) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET lease_until = $4
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
     let delivery = &claimed.delivery;
@@ -99,7 +103,11 @@ pub async fn release(tx: &mut Tx, claimed: &ClaimedDelivery) -> Result<bool, Sto
             lease_holder = NULL, lease_until = NULL
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
     let delivery = &claimed.delivery;
-    let values =
-        params![delivery.organisation_id, delivery.id, delivery.fence, claimed.prior_outcome_unknown];
+    let values = params![
+        delivery.organisation_id,
+        delivery.id,
+        delivery.fence,
+        claimed.prior_outcome_unknown
+    ];
     Ok(tx.execute(SQL, values).await? == 1)
 }

@@ -11,14 +11,15 @@ mod finish;
 pub use claim::{ClaimRequest, ClaimedDelivery, claim, deleted_channels, due_channels};
 pub use collect::throttle;
 pub use dead::{
-    fail_pending_for_channel, get_dead_letter, list_dead_letters, discard, discard_for_channel, replay, replay_all, auto_replay,
+    auto_replay, discard, discard_for_channel, fail_pending_for_channel, get_dead_letter,
+    list_dead_letters, replay, replay_all,
 };
 pub use finish::{extend_leases, finish_attempt, mark_delivered, release, renew_lease};
 
-use super::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, IncidentId, OrganisationId};
-use hyperverge_control_core::notification::{DeliveryState, Notice, CurrentIncidentState};
+use hyperverge_control_core::notification::{CurrentIncidentState, DeliveryState, Notice};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
@@ -111,7 +112,8 @@ pub async fn insert_all(tx: &mut Tx, deliveries: &[NewDelivery<'_>]) -> Result<u
     for batch in deliveries.chunks(INSERT_BATCH_SIZE) {
         let rows: Vec<serde_json::Value> =
             batch.iter().map(to_json).collect::<Result<_, StoreError>>()?;
-        added += tx.execute(sql, params![encode_json_rows(rows.into_iter()), MAX_AUTO_REPLAYS]).await?;
+        added +=
+            tx.execute(sql, params![encode_json_rows(rows.into_iter()), MAX_AUTO_REPLAYS]).await?;
     }
     Ok(added)
 }
@@ -191,7 +193,10 @@ pub async fn count_pending_and_dead(tx: &mut Tx) -> Result<(i64, i64), StoreErro
 ///
 /// The status comes from any incident in the alert that is still open, or else from the most
 /// recently resolved incident.
-pub async fn load_alert_status(tx: &mut Tx, delivery: &Delivery) -> Result<Option<CurrentIncidentState>, StoreError> {
+pub async fn load_alert_status(
+    tx: &mut Tx,
+    delivery: &Delivery,
+) -> Result<Option<CurrentIncidentState>, StoreError> {
     const SELECT_MEMBER: &str = "SELECT i.state, i.verdict, i.resolved_at
         FROM alert_members m CROSS JOIN incidents i
         WHERE m.organisation_id = $1 AND m.lead_id = $2 AND NOT m.is_ended AND m.channel_id = $3
@@ -212,8 +217,11 @@ pub async fn load_alert_status(tx: &mut Tx, delivery: &Delivery) -> Result<Optio
     let lead_id = delivery.notice.incident_id;
     let alert_params = || params![organisation_id, lead_id, delivery.channel_id];
     let mut row = None;
-    for (sql, values) in [(SELECT_MEMBER, alert_params()), (SELECT_RESOLUTION, alert_params()), (SELECT_LEAD, params![organisation_id, lead_id])]
-    {
+    for (sql, values) in [
+        (SELECT_MEMBER, alert_params()),
+        (SELECT_RESOLUTION, alert_params()),
+        (SELECT_LEAD, params![organisation_id, lead_id]),
+    ] {
         if row.is_none() {
             row = tx.fetch_optional(sql, values).await?;
         }
@@ -241,7 +249,10 @@ pub struct OpeningNotification {
 }
 
 /// Returns the notification that opened this delivery's alert, if any.
-pub async fn find_opening_notification(tx: &mut Tx, delivery: &Delivery) -> Result<Option<OpeningNotification>, StoreError> {
+pub async fn find_opening_notification(
+    tx: &mut Tx,
+    delivery: &Delivery,
+) -> Result<Option<OpeningNotification>, StoreError> {
     const SQL: &str = "SELECT id, notice, revivals FROM deliveries
         WHERE organisation_id = $1 AND incident_id = $2 AND channel_id = $3 AND recipient = $4
             AND (kind = 'opened' OR (kind = 'widened' AND NOT EXISTS (SELECT 1 FROM deliveries o
@@ -262,7 +273,11 @@ pub async fn find_opening_notification(tx: &mut Tx, delivery: &Delivery) -> Resu
 
     let (Some(first), Some(latest)) = (rows.first(), rows.last()) else { return Ok(None) };
     let is_legacy = first.get::<Option<i64>>("revivals")?.is_none();
-    Ok(Some(OpeningNotification { id: first.get("id")?, is_legacy, notice: latest.json("notice")? }))
+    Ok(Some(OpeningNotification {
+        id: first.get("id")?,
+        is_legacy,
+        notice: latest.json("notice")?,
+    }))
 }
 
 /// Returns the provider reference saved by an earlier delivery for the same incident and recipient,

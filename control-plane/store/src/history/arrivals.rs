@@ -5,7 +5,7 @@ use crate::results::{self, Direction, missed_reason_code};
 use crate::series::{self, Series};
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{CheckReport, ConfirmationCheckId, SlotReport};
-use hyperverge_control_core::history::{ReceivedReport, BatchWatermark};
+use hyperverge_control_core::history::{BatchWatermark, ReceivedReport};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::series::StoredCheck;
 use hyperverge_control_core::time::{Timestamp, TimestampMicros};
@@ -58,22 +58,32 @@ pub async fn load_arrivals(
 ) -> Result<Vec<ReceivedReport>, StoreError> {
     let mut by_due_time = Vec::new();
     for series in series::list_for_monitor(tx, span.organisation_id, span.monitor_id, None).await? {
-        let checks = results::load_range(tx, &series, span_to_micros(span), Direction::OldestFirst, limit).await?;
+        let checks =
+            results::load_range(tx, &series, span_to_micros(span), Direction::OldestFirst, limit)
+                .await?;
         let arrived = checks
             .into_iter()
             .filter(|check| !check.is_undated() && check.received_at <= span.until);
-        by_due_time.extend(arrived.map(|check| (check.row.due, arrival_from_check(&series, check, include_messages))));
+        by_due_time
+            .extend(arrived.map(|check| {
+                (check.row.due, arrival_from_check(&series, check, include_messages))
+            }));
     }
 
     by_due_time.sort_by_key(|(due_us, arrival)| (*due_us, arrival.region_id));
     by_due_time.truncate(limit);
-    let mut arrivals: Vec<ReceivedReport> = by_due_time.into_iter().map(|(_, arrival)| arrival).collect();
+    let mut arrivals: Vec<ReceivedReport> =
+        by_due_time.into_iter().map(|(_, arrival)| arrival).collect();
     arrivals.sort_by_key(|arrival| arrival.received_at);
     Ok(arrivals)
 }
 
 /// Returns the missed slot ranges reported during `span`, in arrival order.
-pub async fn load_missed_ranges(tx: &mut Tx, span: MonitorSpan, limit: i64) -> Result<Vec<ReceivedReport>, StoreError> {
+pub async fn load_missed_ranges(
+    tx: &mut Tx,
+    span: MonitorSpan,
+    limit: i64,
+) -> Result<Vec<ReceivedReport>, StoreError> {
     const SQL: &str = "SELECT region_id, revision, last_slot, reason, received_at FROM missed_slots
         WHERE organisation_id = $1 AND monitor_id = $2 AND received_at BETWEEN $3 AND $4
         ORDER BY received_at, region_id, last_slot LIMIT $5";
@@ -87,11 +97,17 @@ pub(super) fn span_to_micros(span: MonitorSpan) -> RangeInclusive<TimestampMicro
     span.from.to_micros()..=span.until.to_micros()
 }
 
-pub(crate) fn arrival_from_check(series: &Series, check: StoredCheck, include_messages: bool) -> ReceivedReport {
+pub(crate) fn arrival_from_check(
+    series: &Series,
+    check: StoredCheck,
+    include_messages: bool,
+) -> ReceivedReport {
     let StoredCheck { received_at, complete_through: watermark, row, .. } = check;
     let index = u32::try_from(row.confirmation_index).unwrap_or(u32::MAX);
     let failure = match &row.details {
-        Some(details) if include_messages && row.reason.is_some() => FailureDetails::from_stored(details),
+        Some(details) if include_messages && row.reason.is_some() => {
+            FailureDetails::from_stored(details)
+        }
         _ => None,
     };
     ReceivedReport {
@@ -100,7 +116,8 @@ pub(crate) fn arrival_from_check(series: &Series, check: StoredCheck, include_me
         revision: row.revision,
         report: SlotReport::Check(CheckReport {
             slot: row.slot,
-            confirmation: (index > 0).then_some(ConfirmationCheckId { id: row.confirmation_id, index }),
+            confirmation: (index > 0)
+                .then_some(ConfirmationCheckId { id: row.confirmation_id, index }),
             started_at: row.started.floor_millis(),
             outcome: decode_outcome(row.outcome),
             reason: row.reason,
@@ -116,7 +133,8 @@ pub(crate) fn arrival_from_check(series: &Series, check: StoredCheck, include_me
 /// Unknown values written by a newer release map to `Unsupported`, which implies nothing about the
 /// target's health.
 pub fn decode_outcome(stored: i64) -> Outcome {
-    let wire_outcome = i32::try_from(stored).ok().and_then(|number| wire::Outcome::try_from(number).ok());
+    let wire_outcome =
+        i32::try_from(stored).ok().and_then(|number| wire::Outcome::try_from(number).ok());
     match wire_outcome {
         Some(wire::Outcome::Ok) => Outcome::Ok,
         Some(wire::Outcome::Degraded) => Outcome::Degraded,
@@ -132,13 +150,17 @@ pub fn decode_outcome(stored: i64) -> Outcome {
 /// missing.
 fn missed_range_from_row(row: &Row) -> Result<Option<ReceivedReport>, StoreError> {
     let reason_code: i64 = row.get("reason")?;
-    let reason = i32::try_from(reason_code).ok().and_then(|number| MissedReason::try_from(number).ok());
+    let reason =
+        i32::try_from(reason_code).ok().and_then(|number| MissedReason::try_from(number).ok());
     let Some(reason_name) = reason.and_then(missed_reason_code) else { return Ok(None) };
     Ok(Some(ReceivedReport {
         received_at: row.get("received_at")?,
         region_id: row.get("region_id")?,
         revision: row.get("revision")?,
-        report: SlotReport::Missed { last_slot: row.get("last_slot")?, reason: reason_name.to_owned() },
+        report: SlotReport::Missed {
+            last_slot: row.get("last_slot")?,
+            reason: reason_name.to_owned(),
+        },
         watermark: BatchWatermark::Absent,
     }))
 }

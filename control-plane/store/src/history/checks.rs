@@ -47,7 +47,8 @@ pub async fn load_checks(
         // before filtering them out.
         let fetch_limit = limit + LATE_ARRIVAL_MARGIN;
         let checks =
-            results::load_range(tx, &series, range.clone(), Direction::NewestFirst, fetch_limit).await?;
+            results::load_range(tx, &series, range.clone(), Direction::NewestFirst, fetch_limit)
+                .await?;
         matching.extend(checks.into_iter().filter(|check| check.received_at <= span.until));
     }
 

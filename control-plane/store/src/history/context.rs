@@ -1,7 +1,7 @@
 //! Loads the context for monitor history: which agents were assigned, and whose results counted.
 
 use super::{MonitorSpan, distrust_periods, load_regions};
-use crate::{Row, StoreError, Tx, assignments, encode_json_uuid, encode_json_rows, votes};
+use crate::{Row, StoreError, Tx, assignments, encode_json_rows, encode_json_uuid, votes};
 use crate::{from_row, params};
 use hyperverge_control_core::history::{History, PastAssignment};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -13,8 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_ASSIGNMENTS: i64 = 10_000;
 
 /// Returns a partial `History` for each span, with everything except revisions and reports.
-pub(crate) async fn load_context(tx: &mut Tx, spans: &[MonitorSpan]) -> Result<Vec<History>, StoreError> {
-    let Some(&MonitorSpan { organisation_id, from, .. }) = spans.iter().min_by_key(|span| span.from) else {
+pub(crate) async fn load_context(
+    tx: &mut Tx,
+    spans: &[MonitorSpan],
+) -> Result<Vec<History>, StoreError> {
+    let Some(&MonitorSpan { organisation_id, from, .. }) =
+        spans.iter().min_by_key(|span| span.from)
+    else {
         return Ok(Vec::new());
     };
     let until = spans.iter().map(|span| span.until).fold(from, Timestamp::max);
@@ -32,7 +37,9 @@ pub(crate) async fn load_context(tx: &mut Tx, spans: &[MonitorSpan]) -> Result<V
         let agents = distinct_agent_ids(&assignments);
         let reaches_span = |until: Timestamp| until >= span.from;
         let distrust = distrust.iter().filter(|period| {
-            agents.contains(&period.agent_id) && period.from <= span.until && period.until.is_none_or(reaches_span)
+            agents.contains(&period.agent_id)
+                && period.from <= span.until
+                && period.until.is_none_or(reaches_span)
         });
         History {
             regions: regions.clone(),
@@ -77,7 +84,8 @@ async fn load_assignments(
 pub(super) fn distinct_agent_ids<'a>(
     assignments: impl IntoIterator<Item = &'a PastAssignment>,
 ) -> Vec<String> {
-    let agents: BTreeSet<&String> = assignments.into_iter().map(|assignment| &assignment.agent_id).collect();
+    let agents: BTreeSet<&String> =
+        assignments.into_iter().map(|assignment| &assignment.agent_id).collect();
     agents.into_iter().cloned().collect()
 }
 

@@ -1,10 +1,10 @@
 //! Loads a monitor's actual incidents and the notifications sent for them.
 
-use super::{IncidentDelivery, MonitorSpan, incident_deliveries, announces_opening};
+use super::{IncidentDelivery, MonitorSpan, announces_opening, incident_deliveries};
 use crate::incidents::{self, Event};
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::backtest::{Outage, NotificationRecord};
+use hyperverge_control_core::backtest::{NotificationRecord, Outage};
 use hyperverge_control_core::correlation::{FAILURE_RATE, RegionState, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Input;
@@ -18,7 +18,11 @@ const MAX_EVENTS: i64 = 200;
 const MAX_INTENTS: i64 = 500;
 
 /// Returns up to `limit` of the monitor's incidents that overlap `span`, oldest first.
-pub async fn load_outages(tx: &mut Tx, span: MonitorSpan, limit: i64) -> Result<Vec<Outage>, StoreError> {
+pub async fn load_outages(
+    tx: &mut Tx,
+    span: MonitorSpan,
+    limit: i64,
+) -> Result<Vec<Outage>, StoreError> {
     const SQL: &str = "SELECT id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
             AND track <> 'certificate'
@@ -97,7 +101,8 @@ async fn load_outage(
     span: MonitorSpan,
 ) -> Result<Option<Outage>, StoreError> {
     let Some(incident) = incidents::get(tx, organisation_id, id).await? else { return Ok(None) };
-    let events = incidents::latest_decisions(tx, organisation_id, id, span.until, MAX_EVENTS).await?;
+    let events =
+        incidents::latest_decisions(tx, organisation_id, id, span.until, MAX_EVENTS).await?;
     let resolved_at = incident.resolved_at.filter(|at| *at <= span.until);
     let deliveries = incident_deliveries(tx, organisation_id, id, resolved_at, span.until).await?;
 
@@ -116,12 +121,15 @@ async fn load_outage(
 
     let mut failing = BTreeSet::new();
     for event in &events {
-        if (severity_rank(event.verdict), event.scope) > (severity_rank(outage.verdict), outage.scope) {
+        if (severity_rank(event.verdict), event.scope)
+            > (severity_rank(outage.verdict), outage.scope)
+        {
             (outage.verdict, outage.scope) = (event.verdict, event.scope);
         }
         let Some(input) = planner_input(event) else { continue };
         let first_failure_at = input.evaluation.first_down_at();
-        outage.first_failed_at = first_failure_at.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
+        outage.first_failed_at =
+            first_failure_at.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
         failing.extend(failing_regions(&input));
     }
     outage.regions = failing.into_iter().collect();
@@ -132,7 +140,11 @@ async fn load_outage(
 ///
 /// Group notifications are included. Reminders are excluded, as are low-priority notifications
 /// unless they concern a failure rate.
-fn distinct_notifications(events: &[Event], deliveries: &[IncidentDelivery], span: MonitorSpan) -> Vec<NotificationRecord> {
+fn distinct_notifications(
+    events: &[Event],
+    deliveries: &[IncidentDelivery],
+    span: MonitorSpan,
+) -> Vec<NotificationRecord> {
     let mut pages: Vec<(NotificationKey, NotificationRecord)> = Vec::new();
     let is_in_span = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.created_at);
     let is_relevant = |sent: &&IncidentDelivery| {
@@ -153,7 +165,9 @@ fn distinct_notifications(events: &[Event], deliveries: &[IncidentDelivery], spa
 
         let key = match sent.group_lead_id {
             _ if !announces_opening(notice) => NotificationKey::Resolved,
-            None if notice.kind == NoticeKind::Widened => NotificationKey::ScopeEscalated(event.number),
+            None if notice.kind == NoticeKind::Widened => {
+                NotificationKey::ScopeEscalated(event.number)
+            }
             // Notifications to additional channels, or about a group growing in scope, are
             // duplicates of the opening notification.
             _ => NotificationKey::Opened { is_low_priority: sent.is_low_priority },
@@ -168,7 +182,9 @@ fn distinct_notifications(events: &[Event], deliveries: &[IncidentDelivery], spa
             kind: notice.kind,
             opening_included: notice.opening_included,
             scope: event.scope,
-            regions: latest_input.map(|input| failing_regions(&input).collect()).unwrap_or_default(),
+            regions: latest_input
+                .map(|input| failing_regions(&input).collect())
+                .unwrap_or_default(),
         };
         pages.push((key, page));
     }
@@ -195,7 +211,9 @@ fn planner_input(event: &Event) -> Option<Input> {
 
 fn failing_regions(input: &Input) -> impl Iterator<Item = String> + '_ {
     let evaluation = &input.evaluation;
-    let failing = evaluation.regions_in(RegionState::Down).chain(evaluation.regions_in(RegionState::Degraded));
+    let failing = evaluation
+        .regions_in(RegionState::Down)
+        .chain(evaluation.regions_in(RegionState::Degraded));
     failing.map(|region| region.region.clone())
 }
 

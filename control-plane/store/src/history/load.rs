@@ -1,7 +1,9 @@
 //! Loads a monitor's complete history for a time range.
 
 use super::context::{distinct_agent_ids, load_context};
-use super::{MonitorSpan, load_arrivals, load_watermarks, load_missed_ranges, load_revisions, count_undated};
+use super::{
+    MonitorSpan, count_undated, load_arrivals, load_missed_ranges, load_revisions, load_watermarks,
+};
 use crate::{StoreError, Tx};
 use hyperverge_control_core::backtest::InputStats;
 use hyperverge_control_core::correlation::{CheckReport, SlotReport, Thresholds};
@@ -25,7 +27,8 @@ pub fn lookback_period(spec: &MonitorSpec) -> TimeDelta {
     let interval = TimeDelta::from_std(spec.interval.0);
     let check_count = i64::from(thresholds.fail_after) + i64::from(thresholds.recover_after);
     // A failure rate policy also depends on each region's window of recent checks.
-    let check_count = check_count + spec.policy.failure_rate.0.map_or(0, |_| i64::from(WINDOW_SIZE));
+    let check_count =
+        check_count + spec.policy.failure_rate.0.map_or(0, |_| i64::from(WINDOW_SIZE));
     thresholds
         .stale_after
         .saturating_add(interval.saturating_mul(check_count))
@@ -43,8 +46,13 @@ pub struct LoadOptions {
 }
 
 /// Loads the monitor's history for `span`, along with statistics about the data read.
-pub async fn load_span(tx: &mut Tx, span: MonitorSpan, options: LoadOptions) -> Result<(History, InputStats), StoreError> {
-    let mut arrivals = load_arrivals(tx, span, options.max_results, options.include_messages).await?;
+pub async fn load_span(
+    tx: &mut Tx,
+    span: MonitorSpan,
+    options: LoadOptions,
+) -> Result<(History, InputStats), StoreError> {
+    let mut arrivals =
+        load_arrivals(tx, span, options.max_results, options.include_messages).await?;
     let confirmations = arrivals.iter().filter(|arrival| is_confirmation(&arrival.report)).count();
     let mut stats = InputStats {
         results: arrivals.len() as u64,
@@ -74,7 +82,8 @@ pub async fn load_as_of(
     options: LoadOptions,
 ) -> Result<(MonitorSpan, History, InputStats), StoreError> {
     let revisions = load_revisions(tx, organisation_id, monitor_id, at).await?;
-    let lookback = revisions.last().map_or(TimeDelta::ZERO, |revision| lookback_period(&revision.spec));
+    let lookback =
+        revisions.last().map_or(TimeDelta::ZERO, |revision| lookback_period(&revision.spec));
     let from = at.saturating_sub(lookback);
     let span = MonitorSpan { organisation_id, monitor_id, from, until: at };
     let (mut history, stats) = load_span(tx, span, options).await?;

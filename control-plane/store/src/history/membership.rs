@@ -75,11 +75,16 @@ impl GroupMembership {
     /// Parses a timeline event, returning `None` unless it records the incident joining a group.
     ///
     /// `last_decision_at` is the time of the latest decision about the incident's own notification.
-    fn from_event_row(row: &Row, last_decision_at: Option<Timestamp>) -> Result<Option<Self>, StoreError> {
+    fn from_event_row(
+        row: &Row,
+        last_decision_at: Option<Timestamp>,
+    ) -> Result<Option<Self>, StoreError> {
         let Some(text) = row.get::<Option<String>>("evidence")? else { return Ok(None) };
         // Parsing fails if the evidence is for the lead incident or was written by a different
         // release.
-        let Ok(GroupingEvidence { group, plan }) = serde_json::from_str(&text) else { return Ok(None) };
+        let Ok(GroupingEvidence { group, plan }) = serde_json::from_str(&text) else {
+            return Ok(None);
+        };
         let Some(join) = plan.joins.first() else { return Ok(None) };
         let joined_at = row.get("at")?;
         let has_later_decision = last_decision_at.is_some_and(|decided_at| decided_at > joined_at);
@@ -101,7 +106,11 @@ impl GroupMembership {
     /// cover the member.
     ///
     /// `resolved_at` is when the member incident resolved.
-    pub fn notified_at(&self, delivery: &Delivery, resolved_at: Option<Timestamp>) -> Option<Timestamp> {
+    pub fn notified_at(
+        &self,
+        delivery: &Delivery,
+        resolved_at: Option<Timestamp>,
+    ) -> Option<Timestamp> {
         if announces_opening(&delivery.notice) {
             // Notifications created before the incident joined the group did not mention it.
             return Some(delivery.created_at).filter(|at| *at >= self.joined_at);
@@ -147,12 +156,20 @@ pub async fn incident_deliveries(
     let mut all_deliveries: Vec<IncidentDelivery> = direct.collect();
 
     let memberships = load_memberships(tx, organisation_id, incident_id, until).await?;
-    let Some(membership) = GroupMembership::latest_notified(&memberships) else { return Ok(all_deliveries) };
-    let lead_low_priority_events = load_low_priority_events(tx, organisation_id, membership.lead_id).await?;
+    let Some(membership) = GroupMembership::latest_notified(&memberships) else {
+        return Ok(all_deliveries);
+    };
+    let lead_low_priority_events =
+        load_low_priority_events(tx, organisation_id, membership.lead_id).await?;
     for delivery in deliveries::list_for_incident(tx, organisation_id, membership.lead_id).await? {
         if let Some(created_at) = membership.notified_at(&delivery, resolved_at) {
             let is_low_priority = is_low_priority_delivery(&delivery, &lead_low_priority_events);
-            all_deliveries.push(IncidentDelivery { delivery, created_at, group_lead_id: Some(membership.lead_id), is_low_priority });
+            all_deliveries.push(IncidentDelivery {
+                delivery,
+                created_at,
+                group_lead_id: Some(membership.lead_id),
+                is_low_priority,
+            });
         }
     }
 
@@ -176,7 +193,8 @@ async fn load_low_priority_events(
 ) -> Result<BTreeSet<i64>, StoreError> {
     const SQL: &str = "SELECT event_number FROM page_intents
         WHERE organisation_id = $1 AND incident_id = $2 AND quiet ORDER BY event_number LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_LOW_PRIORITY_EVENTS]).await?;
+    let rows =
+        tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_LOW_PRIORITY_EVENTS]).await?;
     rows.iter().map(|row| row.get("event_number")).collect()
 }
 

@@ -6,30 +6,31 @@
 
 mod arrivals;
 mod checks;
-mod incidents;
-mod membership;
-mod load;
-mod revisions;
 mod context;
+mod incidents;
+mod load;
+mod membership;
+mod revisions;
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::history::{DistrustPeriod, AgentWatermark, RegionHistory};
+use hyperverge_control_core::history::{AgentWatermark, DistrustPeriod, RegionHistory};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
 
 pub use arrivals::MIN_UNIX_TIME;
 pub(crate) use arrivals::arrival_from_check;
 pub use arrivals::decode_outcome;
-pub use arrivals::{MonitorSpan, load_arrivals, count_results, load_missed_ranges, count_undated};
+pub use arrivals::{MonitorSpan, count_results, count_undated, load_arrivals, load_missed_ranges};
 pub use checks::{Check, load_checks};
+pub(crate) use context::{group_by_monitor, load_context, spans_to_json};
 pub use incidents::{StoredIntent, incident_at, load_intents, load_outages};
-pub use membership::{
-    IncidentDelivery, GroupMembership, incident_deliveries, load_memberships, subject_name, announces_opening,
-};
 pub use load::{LoadOptions, load_as_of, load_span, lookback_period};
+pub use membership::{
+    GroupMembership, IncidentDelivery, announces_opening, incident_deliveries, load_memberships,
+    subject_name,
+};
 pub use revisions::{load_revisions, load_revisions_by_monitor};
-pub(crate) use context::{group_by_monitor, spans_to_json, load_context};
 
 /// Maximum number of distrust periods to load. The most recent are kept.
 const MAX_DISTRUST_PERIODS: i64 = 1_000;

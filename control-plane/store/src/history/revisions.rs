@@ -21,7 +21,8 @@ pub async fn load_revisions(
     monitor_id: MonitorId,
     until: Timestamp,
 ) -> Result<Vec<Revision>, StoreError> {
-    let mut by_monitor = load_revisions_by_monitor(tx, organisation_id, vec![monitor_id], until).await?;
+    let mut by_monitor =
+        load_revisions_by_monitor(tx, organisation_id, vec![monitor_id], until).await?;
     Ok(by_monitor.remove(&monitor_id).unwrap_or_default())
 }
 
@@ -36,7 +37,8 @@ pub async fn load_revisions_by_monitor(
             ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS place
         FROM monitor_revisions WHERE organisation_id = $1 AND +created_at <= $3 AND monitor_id ", uuids "$2",
         ") r WHERE place <= $4 ORDER BY revision");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, until, MAX_REVISIONS]).await?;
+    let rows =
+        tx.fetch_all(sql, params![organisation_id, monitor_ids, until, MAX_REVISIONS]).await?;
 
     let mut by_monitor: BTreeMap<MonitorId, Vec<Revision>> = BTreeMap::new();
     for row in &rows {
@@ -58,7 +60,9 @@ pub async fn load_revisions_by_monitor(
     let former_names = regions::former_names(tx, organisation_id).await?;
     for Revision { spec, created_at, .. } in by_monitor.values_mut().flatten() {
         for name in &mut spec.regions {
-            let renamed = former_names.iter().find(|former| former.name == *name && *created_at < former.until_at);
+            let renamed = former_names
+                .iter()
+                .find(|former| former.name == *name && *created_at < former.until_at);
             renamed.inspect(|renamed| name.clone_from(&renamed.present));
         }
     }

@@ -3,7 +3,7 @@
 //! A group notification identifies only the lead incident, so acknowledging the lead acknowledges
 //! the whole group.
 
-use super::{Incident, insert_user_event, incident_from_row};
+use super::{Incident, incident_from_row, insert_user_event};
 use crate::alerts::marks;
 use crate::params;
 use crate::{StoreError, Tx};
@@ -80,7 +80,8 @@ pub async fn acknowledge_as(
         WHERE organisation_id = $1 AND incident_id = $2 AND kind = 'reminder' AND state = 'pending'
             AND lease_until IS NULL";
 
-    let values = params![organisation_id, id, now, acknowledger.id, acknowledger.name.map(str::to_owned)];
+    let values =
+        params![organisation_id, id, now, acknowledger.id, acknowledger.name.map(str::to_owned)];
     let rows = tx.fetch_all(ACKNOWLEDGE, values).await?;
 
     let summary = format!("{} takes care of it", acknowledger.description);
@@ -150,5 +151,9 @@ pub async fn find_open_member(
         members!(),
         " ORDER BY state DESC, id LIMIT 1"
     );
-    tx.fetch_optional(SQL, params![organisation_id, lead_id]).await?.as_ref().map(incident_from_row).transpose()
+    tx.fetch_optional(SQL, params![organisation_id, lead_id])
+        .await?
+        .as_ref()
+        .map(incident_from_row)
+        .transpose()
 }

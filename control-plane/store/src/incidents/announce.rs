@@ -1,7 +1,7 @@
 //! Applies the results of notification decisions to incidents.
 
 use crate::params;
-use crate::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::incident::{Announcement, Finding};
 use hyperverge_control_core::paging::SeverityChange;

@@ -6,7 +6,7 @@
 use super::{Incident, lock_open};
 use crate::intents::{self, Intent};
 use crate::params;
-use crate::{StoreError, Tx, to_json_column, encode_json_uuid, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, to_json_column};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::RegionView;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
@@ -66,8 +66,10 @@ pub async fn apply_condition(
     let summary = condition.failure_summary().map(str::to_owned);
 
     let Some(change) = incident::reconcile(open.as_ref(), condition, now) else {
-        if let Some((existing, summary)) =
-            incident.as_ref().zip(summary).filter(|(existing, new_summary)| existing.summary != *new_summary)
+        if let Some((existing, summary)) = incident
+            .as_ref()
+            .zip(summary)
+            .filter(|(existing, new_summary)| existing.summary != *new_summary)
         {
             const SQL: &str =
                 "UPDATE incidents SET summary = $3 WHERE organisation_id = $1 AND id = $2";
@@ -111,7 +113,10 @@ pub async fn record_all(
     for batch in numbered.chunks(WRITE_BATCH_SIZE) {
         write_batch(tx, organisation_id, batch, now).await?;
     }
-    Ok(numbered.iter().map(|entry| EventKey { incident_id: entry.incident_id, number: entry.event_number }).collect())
+    Ok(numbered
+        .iter()
+        .map(|entry| EventKey { incident_id: entry.incident_id, number: entry.event_number })
+        .collect())
 }
 
 async fn write_batch(
@@ -138,7 +143,9 @@ struct NumberedChange<'a> {
 impl<'a> NumberedChange<'a> {
     fn new(inner: &'a NewChange) -> Self {
         match &inner.incident {
-            Some(existing) => Self { incident_id: existing.id, event_number: existing.last_event + 1, inner },
+            Some(existing) => {
+                Self { incident_id: existing.id, event_number: existing.last_event + 1, inner }
+            }
             None => Self { incident_id: clock::new_id(), event_number: 1, inner },
         }
     }

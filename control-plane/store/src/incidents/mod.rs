@@ -24,11 +24,15 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use acknowledge::{
     Acknowledger, acknowledge, acknowledge_as, describe_actor, find_open_member, unacknowledge,
 };
-pub use announce::{IncidentVersion, record_announcements, pin_as_warnings, lock, update_severities, load_versions};
+pub use announce::{
+    IncidentVersion, load_versions, lock, pin_as_warnings, record_announcements, update_severities,
+};
 pub use change::{EventKey, NewChange, Subject, apply_condition, record_all, record_one};
-pub use failing::{list_grouping_candidates, list_failing, list_open_for_monitors, list_open_outages};
+pub use failing::{
+    list_failing, list_grouping_candidates, list_open_for_monitors, list_open_outages,
+};
 pub use hyperverge_control_core::incident::Incident;
-pub use open::{lock_open, lock_open_many, load_open_by_track};
+pub use open::{load_open_by_track, lock_open, lock_open_many};
 pub use scopes::newly_reached_scopes;
 
 /// An event in an incident's timeline.
@@ -159,7 +163,11 @@ pub async fn get(
     id: IncidentId,
 ) -> Result<Option<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1 AND id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(incident_from_row).transpose()
+    tx.fetch_optional(SQL, params![organisation_id, id])
+        .await?
+        .as_ref()
+        .map(incident_from_row)
+        .transpose()
 }
 
 /// Returns a page of timeline events, oldest first, starting after event number `after`. Pass 0 for
@@ -265,7 +273,13 @@ pub async fn load_last_outages(
         let has_open_incident = row.get::<i64>("open")? > 0;
         let resolved_at: Option<Timestamp> = row.get("over_at")?;
         let is_down = row.get::<i64>("down")? > 0;
-        last_outages.insert(id, LastOutage { is_ongoing: is_down, resolved_at: resolved_at.filter(|_| !has_open_incident) });
+        last_outages.insert(
+            id,
+            LastOutage {
+                is_ongoing: is_down,
+                resolved_at: resolved_at.filter(|_| !has_open_incident),
+            },
+        );
     }
     Ok(last_outages)
 }
@@ -280,7 +294,8 @@ pub async fn affected_monitor_ids(
             AND subject_kind || '' = 'monitor' AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, incident_ids]).await?;
     let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
-    let monitor_ids: Vec<Option<MonitorId>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
+    let monitor_ids: Vec<Option<MonitorId>> =
+        rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
     Ok(monitor_ids.into_iter().flatten().collect())
 }
 

@@ -55,8 +55,9 @@ pub async fn load_open_by_track(
     let mut by_id: BTreeMap<IncidentId, (Incident, OpenIncident)> = BTreeMap::new();
     let incidents: Vec<Incident> = rows.iter().map(incident_from_row).collect::<Result<_, _>>()?;
     for subject_incidents in incidents.chunk_by(|a, b| a.subject_id == b.subject_id) {
-        let candidates =
-            subject_incidents.iter().filter(|incident| (incident.track == Track::Certificate) == certificates_only);
+        let candidates = subject_incidents
+            .iter()
+            .filter(|incident| (incident.track == Track::Certificate) == certificates_only);
         let Some(incident) = candidates.max_by_key(|incident| incident.track) else { continue };
         let mut open = initial_open_state(incident)?;
         // Don't escalate an older incident: an outage must be its monitor's most recent incident,
@@ -69,7 +70,10 @@ pub async fn load_open_by_track(
         add_timeline_state(tx, organisation_id, &mut by_id).await?;
         add_pending_announcements(tx, organisation_id, &mut by_id).await?;
     }
-    Ok(by_id.into_values().map(|(incident, open)| (incident.subject_id.clone(), (incident, open))).collect())
+    Ok(by_id
+        .into_values()
+        .map(|(incident, open)| (incident.subject_id.clone(), (incident, open)))
+        .collect())
 }
 
 /// Builds the part of the open state that can be derived from the incident row alone.
@@ -82,7 +86,12 @@ fn initial_open_state(incident: &Incident) -> Result<OpenIncident, StoreError> {
         details: incident.details.clone(),
         stays_warning: incident.stays_warning || incident.acknowledged_at.is_some(),
         has_open_warning: incident.track == Track::Outage,
-        ..OpenIncident::new(incident.verdict, incident.scope, incident.started_at, incident.opened_at)
+        ..OpenIncident::new(
+            incident.verdict,
+            incident.scope,
+            incident.started_at,
+            incident.opened_at,
+        )
     })
 }
 
@@ -117,8 +126,11 @@ async fn add_pending_announcements(
     let sql = crate::among!(tx, "SELECT incident_id, hold_reason FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND kind = 'opened' AND NOT quiet
             AND incident_id ", uuids "$2", "");
-    let ids: Vec<IncidentId> =
-        incidents.values().filter(|(incident, _)| !incident.paged).map(|(incident, _)| incident.id).collect();
+    let ids: Vec<IncidentId> = incidents
+        .values()
+        .filter(|(incident, _)| !incident.paged)
+        .map(|(incident, _)| incident.id)
+        .collect();
     if ids.is_empty() {
         return Ok(());
     }

@@ -18,7 +18,9 @@ pub async fn newly_reached_scopes(
 ) -> Result<Vec<Scope>, StoreError> {
     let new_scopes: BTreeMap<IncidentId, Scope> = changes
         .iter()
-        .filter_map(|update| update.incident.as_ref().map(|incident| (incident, update.change.scope)))
+        .filter_map(|update| {
+            update.incident.as_ref().map(|incident| (incident, update.change.scope))
+        })
         .filter(|(incident, scope)| *scope > incident.scope)
         .map(|(incident, scope)| (incident.id, scope))
         .collect();
@@ -36,7 +38,8 @@ pub async fn newly_reached_scopes(
         *widest = scope.max(*widest);
     }
 
-    let is_new =
-        |(id, scope): &(IncidentId, Scope)| widest_scopes.get(id).is_none_or(|previous| scope > previous);
+    let is_new = |(id, scope): &(IncidentId, Scope)| {
+        widest_scopes.get(id).is_none_or(|previous| scope > previous)
+    };
     Ok(new_scopes.into_iter().filter(is_new).map(|(_, scope)| scope).collect())
 }

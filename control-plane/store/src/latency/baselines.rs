@@ -4,7 +4,9 @@ use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx, encode_json_bytes, encode_json_rows};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::latency::{Band, Baseline, Detector, DetectorConfig, ObservedCertificate};
+use hyperverge_control_core::latency::{
+    Band, Baseline, Detector, DetectorConfig, ObservedCertificate,
+};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::Kind;
@@ -61,8 +63,11 @@ pub async fn take_due(
     const SELECT_DUE: &str = "SELECT series FROM bands WHERE visit_at BETWEEN $1 AND $2
         ORDER BY visit_at LIMIT $3";
 
-    let (min_due_at, max_due_at) =
-        if is_learning { (DUE_WHEN_LEARNING_ENABLED, now) } else { (Timestamp::UNIX_EPOCH, Timestamp::MAX) };
+    let (min_due_at, max_due_at) = if is_learning {
+        (DUE_WHEN_LEARNING_ENABLED, now)
+    } else {
+        (Timestamp::UNIX_EPOCH, Timestamp::MAX)
+    };
     let mut rows = tx.fetch_all(TAKE_REQUESTED, params![limit]).await?;
     rows.extend(tx.fetch_all(SELECT_DUE, params![min_due_at, max_due_at, limit]).await?);
     rows.iter().map(|row| row.get("series")).collect()
@@ -86,8 +91,10 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
         let region = row.get::<Option<String>>("region")?.unwrap_or_default();
         let schedule =
             schedule.filter(|spec| spec.regions.iter().any(|name| name == "*" || *name == region));
-        let (kind, interval) =
-            schedule.as_ref().map(|spec| (spec.kind, spec.interval.as_millis())).unwrap_or_default();
+        let (kind, interval) = schedule
+            .as_ref()
+            .map(|spec| (spec.kind, spec.interval.as_millis()))
+            .unwrap_or_default();
 
         Ok(DueSeries {
             series: crate::from_row!(row => Series {
@@ -103,7 +110,11 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
         })
     };
 
-    tx.fetch_all(sql, params![series_ids_to_json(series_ids)]).await?.iter().map(parse_row).collect()
+    tx.fetch_all(sql, params![series_ids_to_json(series_ids)])
+        .await?
+        .iter()
+        .map(parse_row)
+        .collect()
 }
 
 /// Stores `(series ID, baseline, next update time)` entries, skipping series that no longer exist.
@@ -120,7 +131,8 @@ pub async fn save(tx: &mut Tx, updates: &[(i64, &Baseline, Timestamp)]) -> Resul
         WHERE b.series = l.series ON CONFLICT (series) DO UPDATE SET body = excluded.body");
 
     let rows = encode_json_rows(updates.iter().map(|(series, baseline, next_update_at)| {
-        let (expires_s, since) = baseline.certificate.map(|cert| (cert.expires_s, cert.since)).unzip();
+        let (expires_s, since) =
+            baseline.certificate.map(|cert| (cert.expires_s, cert.since)).unzip();
         json!({
             "series": series, "visit_at": next_update_at, "read_until_us": baseline.read_until_us,
             "target_revision": baseline.target_revision, "expires_s": expires_s, "since": since,

@@ -83,7 +83,8 @@ pub async fn load_monitors(
     let monitors = states::load_monitors(tx, organisation_id, ids).await?;
     let mut latest_results = results::load_current(tx, organisation_id, ids.to_vec()).await?;
     let ongoing_range = Timestamp::MAX - TimeDelta::MILLISECOND..Timestamp::MAX;
-    let mut open_slowdowns = slowdowns::list_overlapping(tx, organisation_id, ids.to_vec(), &ongoing_range, 1).await?;
+    let mut open_slowdowns =
+        slowdowns::list_overlapping(tx, organisation_id, ids.to_vec(), &ongoing_range, 1).await?;
     let baselines = load_baseline_summaries(tx, organisation_id, ids).await?;
 
     let enabled = monitors.into_iter().filter(|monitor| monitor.spec.enabled);
@@ -97,19 +98,23 @@ pub async fn load_monitors(
             let check = latest_results.remove(&key);
             let slowdown = open_slowdowns.remove(&key);
             let duration = check.as_ref().and_then(results::CurrentResult::duration);
-            (monitor_region.vote_exclusion.is_none() || slowdown.is_some()).then(|| ComparedRegion {
-                id: key.1,
-                name: status.region,
-                state: status.state,
-                since: status.since.unwrap_or(now),
-                reason: status.reason,
-                message: status.message,
-                failure: status.failure,
-                checked_at: check.as_ref().map_or(now, |check| check.started_us.to_millis()),
-                address: check.and_then(|check| check.address),
-                slowdown: slowdown.and_then(|mut ongoing| ongoing.pop()),
-                is_above_baseline: duration.zip(limit).map(|(duration, limit)| duration > limit),
-                certificate,
+            (monitor_region.vote_exclusion.is_none() || slowdown.is_some()).then(|| {
+                ComparedRegion {
+                    id: key.1,
+                    name: status.region,
+                    state: status.state,
+                    since: status.since.unwrap_or(now),
+                    reason: status.reason,
+                    message: status.message,
+                    failure: status.failure,
+                    checked_at: check.as_ref().map_or(now, |check| check.started_us.to_millis()),
+                    address: check.and_then(|check| check.address),
+                    slowdown: slowdown.and_then(|mut ongoing| ongoing.pop()),
+                    is_above_baseline: duration
+                        .zip(limit)
+                        .map(|(duration, limit)| duration > limit),
+                    certificate,
+                }
             })
         };
 

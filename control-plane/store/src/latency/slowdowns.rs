@@ -4,7 +4,7 @@ use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::latency::{SlowdownEndReason, Slowdown};
+use hyperverge_control_core::latency::{Slowdown, SlowdownEndReason};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -47,7 +47,10 @@ pub async fn list_overlapping(
     let values = params![organisation_id, monitor_ids, range.start, range.end, limit];
     let mut slowdowns: BTreeMap<_, Vec<Slowdown>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, values).await? {
-        slowdowns.entry((row.get("monitor_id")?, row.get("region_id")?)).or_default().push(slowdown_from_row(row)?);
+        slowdowns
+            .entry((row.get("monitor_id")?, row.get("region_id")?))
+            .or_default()
+            .push(slowdown_from_row(row)?);
     }
     Ok(slowdowns)
 }

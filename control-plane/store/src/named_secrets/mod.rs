@@ -53,7 +53,8 @@ impl StoredSecret {
         organisation: OrganisationId,
     ) -> Result<NamedSecret, StoreError> {
         let context = value_encryption_context(organisation, self.id);
-        let value = keys.decrypt(context.as_bytes(), &self.sealed_value).map_err(value_column_error)?;
+        let value =
+            keys.decrypt(context.as_bytes(), &self.sealed_value).map_err(value_column_error)?;
         let value = String::from_utf8(value).map_err(value_column_error)?;
         Ok(NamedSecret { name: self.name.clone(), hosts: self.hosts.clone(), value })
     }
@@ -95,7 +96,11 @@ pub async fn lock_shared(
     const SELECT_FOR_SHARE: &str =
         "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2 FOR SHARE";
     let sql = tx.for_update(SELECT, SELECT_FOR_SHARE);
-    tx.fetch_optional(sql, params![organisation, lower_name]).await?.as_ref().map(secret_from_row).transpose()
+    tx.fetch_optional(sql, params![organisation, lower_name])
+        .await?
+        .as_ref()
+        .map(secret_from_row)
+        .transpose()
 }
 
 /// Returns the secrets that are fetched from a secret manager, ordered by name.
@@ -105,7 +110,11 @@ pub async fn list_managed(
 ) -> Result<Vec<StoredSecret>, StoreError> {
     const SQL: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND source IS NOT NULL
         ORDER BY lower_name LIMIT $2";
-    tx.fetch_all(SQL, params![organisation, limits::MAX_SECRETS]).await?.iter().map(secret_from_row).collect()
+    tx.fetch_all(SQL, params![organisation, limits::MAX_SECRETS])
+        .await?
+        .iter()
+        .map(secret_from_row)
+        .collect()
 }
 
 pub async fn delete(

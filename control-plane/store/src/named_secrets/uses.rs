@@ -41,8 +41,9 @@ pub async fn decrypt_secrets(
     organisation: OrganisationId,
     owner: impl Id,
 ) -> Result<NamedSecrets, StoreError> {
-    let decrypt =
-        |secret: &StoredSecret| Ok((secret.name.to_ascii_lowercase(), secret.decrypt(keys, organisation)?));
+    let decrypt = |secret: &StoredSecret| {
+        Ok((secret.name.to_ascii_lowercase(), secret.decrypt(keys, organisation)?))
+    };
     list_secrets(tx, organisation, owner).await?.iter().map(decrypt).collect()
 }
 

@@ -28,16 +28,20 @@ pub struct DiscoveryError {
 
 /// Returns the first server that accepts writes, or a message describing why each server was
 /// unusable.
-pub async fn find_writable(servers: &[PgConnectOptions]) -> Result<PgConnectOptions, DiscoveryError> {
+pub async fn find_writable(
+    servers: &[PgConnectOptions],
+) -> Result<PgConnectOptions, DiscoveryError> {
     let mut causes = Vec::new();
     let mut saturated_server = None;
     let mut rejected_logins = 0;
     for server in servers {
-        let cause = match tokio::time::timeout(POSTGRES_CONNECT_TIMEOUT, probe_server(server)).await {
+        let cause = match tokio::time::timeout(POSTGRES_CONNECT_TIMEOUT, probe_server(server)).await
+        {
             Ok((server, Ok(true))) => return Ok(server),
             Ok((_, Ok(false))) => "accepts no writes".to_owned(),
             Ok((server, Err(error))) => {
-                saturated_server = saturated_server.or(has_code(&error, TOO_MANY_CONNECTIONS).then_some(server));
+                saturated_server =
+                    saturated_server.or(has_code(&error, TOO_MANY_CONNECTIONS).then_some(server));
                 rejected_logins += usize::from(is_login_rejected(&error));
                 error_message(&error)
             }
@@ -53,7 +57,8 @@ pub async fn find_writable(servers: &[PgConnectOptions]) -> Result<PgConnectOpti
 pub(super) fn is_login_rejected(error: &sqlx::Error) -> bool {
     let (pgbouncer_code, messages) = PGBOUNCER_LOGIN_ERRORS;
     LOGIN_ERROR_CODES.iter().any(|code| has_code(error, code))
-        || (has_code(error, pgbouncer_code) && messages.iter().any(|message| error_message(error).contains(message)))
+        || (has_code(error, pgbouncer_code)
+            && messages.iter().any(|message| error_message(error).contains(message)))
 }
 
 fn has_code(error: &sqlx::Error, code: &str) -> bool {

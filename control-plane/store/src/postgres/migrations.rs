@@ -32,7 +32,10 @@ pub(crate) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
 
     let database: String =
         sqlx::query_scalar("SELECT current_database()").fetch_one(&mut *tx).await?;
-    sqlx::query("SELECT pg_advisory_xact_lock($1)").bind(advisory_lock_id(&database)).execute(&mut *tx).await?;
+    sqlx::query("SELECT pg_advisory_xact_lock($1)")
+        .bind(advisory_lock_id(&database))
+        .execute(&mut *tx)
+        .await?;
     wait_for_older_processes(&mut tx).await?;
 
     let latest_version = migrations.iter().map(|migration| migration.version).max().unwrap_or(0);
@@ -53,10 +56,14 @@ pub(crate) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
 /// compatible in its name.
 ///
 /// This allows an older replica to restart during a rolling upgrade.
-async fn are_newer_migrations_compatible(connection: &mut PgConnection, latest_version: i64) -> sqlx::Result<bool> {
+async fn are_newer_migrations_compatible(
+    connection: &mut PgConnection,
+    latest_version: i64,
+) -> sqlx::Result<bool> {
     const SQL: &str = "SELECT COALESCE(bool_and(description LIKE '% compatible'), FALSE)
         FROM _sqlx_migrations WHERE version > $1";
-    let table_exists: bool = sqlx::query_scalar(MIGRATIONS_TABLE_EXISTS).fetch_one(&mut *connection).await?;
+    let table_exists: bool =
+        sqlx::query_scalar(MIGRATIONS_TABLE_EXISTS).fetch_one(&mut *connection).await?;
     Ok(table_exists && sqlx::query_scalar(SQL).bind(latest_version).fetch_one(connection).await?)
 }
 
@@ -66,7 +73,8 @@ async fn wait_for_older_processes(connection: &mut PgConnection) -> Result<(), S
     const SELECT_VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
     // Ignore idle sessions, which a pooler keeps open after a control plane stops. SQL consoles and
     // exporters are excluded by their `application_name`.
-    const SELECT_SESSIONS: &str = "SELECT COALESCE(host(client_addr), 'this host') || ' with pid ' || pid
+    const SELECT_SESSIONS: &str =
+        "SELECT COALESCE(host(client_addr), 'this host') || ' with pid ' || pid
         FROM pg_stat_activity
         WHERE datname = current_database() AND usename = current_user
             AND backend_type = 'client backend' AND pid <> pg_backend_pid()
@@ -75,7 +83,8 @@ async fn wait_for_older_processes(connection: &mut PgConnection) -> Result<(), S
             AND (state <> 'idle' OR state_change > clock_timestamp() - INTERVAL '10 seconds')
         ORDER BY pid LIMIT 5";
 
-    let table_exists: bool = sqlx::query_scalar(MIGRATIONS_TABLE_EXISTS).fetch_one(&mut *connection).await?;
+    let table_exists: bool =
+        sqlx::query_scalar(MIGRATIONS_TABLE_EXISTS).fetch_one(&mut *connection).await?;
     if !table_exists {
         return Ok(());
     }

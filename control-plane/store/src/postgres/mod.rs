@@ -7,13 +7,13 @@
 //! Timeouts apply on both sides: the server aborts a transaction whose client has disappeared,
 //! releasing its locks, and the client abandons an unresponsive server.
 
+pub(crate) mod discovery;
 pub(super) mod migrations;
 mod results;
-pub(crate) mod discovery;
 pub(crate) mod servers;
 
-use super::tx_connection::TxConnection;
 use super::tx::{Tx, TxKind};
+use super::tx_connection::TxConnection;
 use super::value::RowKind;
 use super::{Row, StoreError, Value};
 use crate::limits::POSTGRES_STATEMENT_TIMEOUT;
@@ -78,7 +78,8 @@ pub(super) struct Transaction {
 
 impl Database {
     pub(super) async fn open(urls: &str) -> Result<Self, StoreError> {
-        const SELECT_UNFINISHED_COPY: &str = "SELECT 1 WHERE to_regclass('unfinished_copy') IS NOT NULL";
+        const SELECT_UNFINISHED_COPY: &str =
+            "SELECT 1 WHERE to_regclass('unfinished_copy') IS NOT NULL";
         let options = postgres_urls::parse_servers(urls).map_err(StoreError::Open)?;
         let (servers, writable) = Servers::connect(options).await?;
         migrations::run(&writable).await?;
@@ -114,7 +115,11 @@ impl Database {
         match result {
             Ok(conn) => {
                 let servers = self.servers.clone();
-                Ok(Tx::new(TxKind::Postgres(Transaction { conn, servers, pool_generation: generation })))
+                Ok(Tx::new(TxKind::Postgres(Transaction {
+                    conn,
+                    servers,
+                    pool_generation: generation,
+                })))
             }
             // Either every connection is in use, or the server cannot be reached.
             Err(error @ sqlx::Error::PoolTimedOut) => {
@@ -146,7 +151,9 @@ impl Database {
 
 /// Applies the client-side statement timeout. Without it, the OS would wait about 15 minutes for an
 /// unresponsive server.
-async fn with_timeout<T>(future: impl Future<Output = Result<T, sqlx::Error>>) -> Result<T, sqlx::Error> {
+async fn with_timeout<T>(
+    future: impl Future<Output = Result<T, sqlx::Error>>,
+) -> Result<T, sqlx::Error> {
     tokio::time::timeout(POSTGRES_STATEMENT_TIMEOUT, future)
         .await
         .unwrap_or_else(|_| Err(servers::timeout_error(POSTGRES_STATEMENT_TIMEOUT)))

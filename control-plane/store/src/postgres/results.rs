@@ -28,8 +28,8 @@ impl Transaction {
         &mut self,
         checks: &[NewCheck<'_>],
     ) -> Result<HashMap<i64, u64>, StoreError> {
-        let arguments =
-            bind_columns(checks).map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
+        let arguments = bind_columns(checks)
+            .map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
         let query = sqlx::query_as_with(SQL, arguments).persistent(false);
         let outcome = with_timeout(query.fetch_all(self.conn.connection())).await;
         let counts: Vec<(i64, i64)> = self.record_result(outcome)?;

@@ -10,8 +10,8 @@
 use super::discovery::{DiscoveryError, display_address, find_writable};
 use crate::StoreError;
 use crate::limits::{
-    POSTGRES_ACQUIRE_TIMEOUT, POSTGRES_CONNECT_TIMEOUT, MAX_POSTGRES_CONNECTIONS, POSTGRES_CREDENTIALS_RELOAD_INTERVAL, POSTGRES_DISCOVERY_TTL,
-    POSTGRES_STATEMENT_TIMEOUT,
+    MAX_POSTGRES_CONNECTIONS, POSTGRES_ACQUIRE_TIMEOUT, POSTGRES_CONNECT_TIMEOUT,
+    POSTGRES_CREDENTIALS_RELOAD_INTERVAL, POSTGRES_DISCOVERY_TTL, POSTGRES_STATEMENT_TIMEOUT,
 };
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::postgres_urls;
@@ -64,14 +64,17 @@ impl Servers {
     pub(super) async fn connect(
         options: Vec<PgConnectOptions>,
     ) -> Result<(Self, PgConnectOptions), StoreError> {
-        let to_store_error = |DiscoveryError { message, rejected_logins }| if rejected_logins == options.len() {
-StoreError::LoginRejected(message)
-} else {
-StoreError::NoWritableServer(message)
-};
+        let to_store_error = |DiscoveryError { message, rejected_logins }| {
+            if rejected_logins == options.len() {
+                StoreError::LoginRejected(message)
+            } else {
+                StoreError::NoWritableServer(message)
+            }
+        };
         let server = find_writable(&options).await.map_err(to_store_error)?;
 
-        let current = ActivePool { pool: create_pool(&server), generation: 1, server: server.clone() };
+        let current =
+            ActivePool { pool: create_pool(&server), generation: 1, server: server.clone() };
         let servers = Self {
             options: RwLock::new(options),
             url_source: OnceLock::new(),
@@ -127,7 +130,9 @@ StoreError::NoWritableServer(message)
         }
 
         let mut result = find_writable(&self.options()).await;
-        if result.as_ref().is_err_and(|error| error.rejected_logins > 0) && self.reload_credentials().await.is_some() {
+        if result.as_ref().is_err_and(|error| error.rejected_logins > 0)
+            && self.reload_credentials().await.is_some()
+        {
             result = find_writable(&self.options()).await;
         }
         match result {
@@ -153,7 +158,9 @@ StoreError::NoWritableServer(message)
     pub(super) async fn check_reachable(&self) -> Result<(), StoreError> {
         let requested_at = clock::monotonic();
         let mut last_confirmed_at = self.last_confirmed_at.lock().await;
-        if last_confirmed_at.is_some_and(|at| at >= requested_at || at.elapsed() < POSTGRES_DISCOVERY_TTL) {
+        if last_confirmed_at
+            .is_some_and(|at| at >= requested_at || at.elapsed() < POSTGRES_DISCOVERY_TTL)
+        {
             return Ok(());
         }
 

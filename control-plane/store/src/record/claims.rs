@@ -3,7 +3,7 @@
 //! Each call handles either upgrade marks or regular marks, never both.
 
 use crate::params;
-use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::RecomputeRequest;
 use hyperverge_control_core::time::Timestamp;

@@ -35,16 +35,22 @@ pub async fn load_completeness(
     let now = tx.now().await?;
     let mut marks = BTreeMap::new();
     let mut late_from = BTreeMap::new();
-    for row in
-        tx.fetch_all(sql, params![organisation_id, now - LAG_TOLERANCE, monitor_ids.to_vec()]).await?
+    for row in tx
+        .fetch_all(sql, params![organisation_id, now - LAG_TOLERANCE, monitor_ids.to_vec()])
+        .await?
     {
         let id: MonitorId = row.get("monitor_id")?;
         let overdue_at = row.get("overdue_at")?;
         let watermark: Option<Timestamp> = row.get("reported_through")?;
         let reported_through = watermark.filter(|at| *at < now - LAG_TOLERANCE);
         // Skip monitors without agents, because heartbeat verdicts are never recalculated.
-        late_from.extend(watermark.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)));
-        marks.insert(id, HistoryCoverage { reported_through, overdue_at, ..HistoryCoverage::default() });
+        late_from.extend(
+            watermark.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)),
+        );
+        marks.insert(
+            id,
+            HistoryCoverage { reported_through, overdue_at, ..HistoryCoverage::default() },
+        );
     }
     if marks.is_empty() {
         return Ok(marks);
@@ -61,7 +67,8 @@ pub async fn load_completeness(
         if let Some(from) = late_from.get(&id) {
             // Clamp to `from`, because earlier history is already calculated. The last result may
             // be older than `from`, but that isn't known here.
-            mark.gateway_outages = absences.iter().map(|absence| absence.start.max(*from)..absence.end).collect();
+            mark.gateway_outages =
+                absences.iter().map(|absence| absence.start.max(*from)..absence.end).collect();
         }
     }
     Ok(marks)

@@ -2,7 +2,7 @@
 
 use crate::history::MonitorSpan;
 use crate::params;
-use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows, uptime};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, uptime};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{Correction, HistoryRewrite};
@@ -17,8 +17,10 @@ pub async fn write_history(
     rewrites: &[(MonitorSpan, &HistoryRewrite)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let changed: Vec<_> =
-        rewrites.iter().filter_map(|(span, rewrite)| Some((*span, rewrite.changes.as_deref()?))).collect();
+    let changed: Vec<_> = rewrites
+        .iter()
+        .filter_map(|(span, rewrite)| Some((*span, rewrite.changes.as_deref()?)))
+        .collect();
     if !changed.is_empty() {
         uptime::replace(tx, organisation_id, &changed).await?;
     }
@@ -32,7 +34,9 @@ pub async fn write_history(
             before_verdict, after_verdict)
         SELECT $1, l.id, $2, l.from_at, l.until_at, l.before_verdict, l.after_verdict FROM listed l
         WHERE TRUE ON CONFLICT DO NOTHING");
-    let corrections = rewrites.iter().flat_map(|(span, rewrite)| repeat(span.monitor_id).zip(&rewrite.corrections));
+    let corrections = rewrites
+        .iter()
+        .flat_map(|(span, rewrite)| repeat(span.monitor_id).zip(&rewrite.corrections));
     let rows = encode_json_rows(corrections.map(|(monitor_id, correction)| {
         json!({
             "id": encode_json_uuid(monitor_id),

@@ -58,10 +58,12 @@ pub async fn correct_incident(
     span: &CorrectedSpan,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const UPDATE_INCIDENT: &str = "UPDATE incidents SET started_at = $3, recovered_at = $4, summary = $5,
+    const UPDATE_INCIDENT: &str =
+        "UPDATE incidents SET started_at = $3, recovered_at = $4, summary = $5,
             last_event = last_event + $6, details = $7
         WHERE organisation_id = $1 AND id = $2";
-    const INSERT_EVENT: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
+    const INSERT_EVENT: &str =
+        "INSERT INTO incident_events (organisation_id, incident_id, number, at,
             kind, verdict, scope, summary, evidence)
         SELECT organisation_id, id, last_event, $3, 'corrected', verdict, scope, $4,
             '{\"input\":{\"recorded\":true}}'
@@ -70,7 +72,8 @@ pub async fn correct_incident(
     let CorrectedSpan { started_at, recovered_at, summary, details, event } = span;
     let event_count = i64::from(event.is_some());
     let details = to_json_column("details", details)?;
-    let values = params![organisation_id, id, *started_at, *recovered_at, summary, event_count, details];
+    let values =
+        params![organisation_id, id, *started_at, *recovered_at, summary, event_count, details];
     tx.execute(UPDATE_INCIDENT, values).await?;
     let Some(event) = event else { return Ok(()) };
     tx.execute(INSERT_EVENT, params![organisation_id, id, now, event]).await.map(drop)

@@ -34,7 +34,8 @@ pub async fn load_watermarks(
             AND g.state = 'enrolled' AND (g.lost_at IS NULL OR g.lost_at > $3)
             AND (a.ended_at IS NULL OR (+a.ended_at >= l.from_at AND g.complete_through < +a.ended_at))");
 
-    let rows = tx.fetch_all(sql, params![organisation_id, spans_to_json(spans), offline_cutoff]).await?;
+    let rows =
+        tx.fetch_all(sql, params![organisation_id, spans_to_json(spans), offline_cutoff]).await?;
     let mut watermarks = group_by_monitor(&rows, |row| row.get("through"))?;
     let earliest = |span: &MonitorSpan| {
         watermarks.remove(&span.monitor_id).into_iter().flatten().fold(span.until, Timestamp::min)
@@ -89,16 +90,22 @@ pub async fn load_inputs(
     for span in &spans {
         let range = span.from.to_micros().max(MIN_UNIX_TIME)..=span.until.to_micros();
         ranges.extend(
-            all_series.iter().filter(|series| series.monitor_id == span.monitor_id).map(|series| (series, range.clone())),
+            all_series
+                .iter()
+                .filter(|series| series.monitor_id == span.monitor_id)
+                .map(|series| (series, range.clone())),
         );
     }
-    let checks = results::load_ranges(tx, &ranges, Direction::OldestFirst, MAX_CHECKS_PER_REGION).await?;
+    let checks =
+        results::load_ranges(tx, &ranges, Direction::OldestFirst, MAX_CHECKS_PER_REGION).await?;
 
     let mut histories = history::load_context(tx, &spans).await?;
     let mut successes = load_counted_successes(tx, organisation_id, &spans).await?;
     let mut checks = ranges.iter().map(|(series, _)| series).zip(checks).peekable();
     for ((monitor_id, window), history) in windows.iter_mut().zip(&mut histories) {
-        while let Some((series, checks)) = checks.next_if(|(series, _)| series.monitor_id == *monitor_id) {
+        while let Some((series, checks)) =
+            checks.next_if(|(series, _)| series.monitor_id == *monitor_id)
+        {
             if let Some(last) = checks.get(MAX_CHECKS_PER_REGION - 1) {
                 window.read_range.end = window.read_range.end.min(last.row.due.to_millis());
                 window.range.end = window
@@ -108,7 +115,9 @@ pub async fn load_inputs(
                     .max(window.range.start + TimeDelta::MILLISECOND);
             }
             let dated = checks.into_iter().filter(|check| !check.is_undated());
-            history.arrivals.extend(dated.map(|check| history::arrival_from_check(series, check, true)));
+            history
+                .arrivals
+                .extend(dated.map(|check| history::arrival_from_check(series, check, true)));
         }
         history.successes = successes.remove(monitor_id).unwrap_or_default();
     }

@@ -5,11 +5,11 @@
 
 use crate::history::MonitorSpan;
 use crate::limits::HISTORY_BACKLOG_THRESHOLD;
-use crate::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
 use hyperverge_control_core::evaluation::OutdatedHistory;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::record::{RecomputeCause, LATE_RESULT_THRESHOLD, RecomputeRequest};
+use hyperverge_control_core::record::{LATE_RESULT_THRESHOLD, RecomputeCause, RecomputeRequest};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -91,7 +91,11 @@ pub async fn mark_outdated(
 }
 
 /// Marks every monitor's history as outdated after gateway downtime that started at `from`.
-pub async fn mark_all_outdated(tx: &mut Tx, from: Timestamp, now: Timestamp) -> Result<(), StoreError> {
+pub async fn mark_all_outdated(
+    tx: &mut Tx,
+    from: Timestamp,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade,
             cause, from_at, until_at, marked_at, due_at, is_claimed)
         SELECT organisation_id, id, FALSE, 'late', $1, $2, $2, $3, FALSE FROM monitors
@@ -117,7 +121,14 @@ macro_rules! due {
 
 /// Returns `true` if any mark is due. `is_upgrade` selects between upgrade marks and regular marks.
 pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bool, StoreError> {
-    let values = params![is_upgrade, now, now + MAX_DELAY, 1i64, BACKLOG_DEBOUNCE, HISTORY_BACKLOG_THRESHOLD];
+    let values = params![
+        is_upgrade,
+        now,
+        now + MAX_DELAY,
+        1i64,
+        BACKLOG_DEBOUNCE,
+        HISTORY_BACKLOG_THRESHOLD
+    ];
     Ok(tx.fetch_optional(due!(""), values).await?.is_some())
 }
 
@@ -134,7 +145,14 @@ pub async fn claim(
             AND (organisation_id, monitor_id) IN (SELECT organisation_id, monitor_id FROM listed)");
 
     let sql = tx.for_update(due!(""), due!(" FOR UPDATE SKIP LOCKED"));
-    let values = params![is_upgrade, now, now + MAX_DELAY, limit, BACKLOG_DEBOUNCE, HISTORY_BACKLOG_THRESHOLD];
+    let values = params![
+        is_upgrade,
+        now,
+        now + MAX_DELAY,
+        limit,
+        BACKLOG_DEBOUNCE,
+        HISTORY_BACKLOG_THRESHOLD
+    ];
     let rows = tx.fetch_all(sql, values).await?;
     let claimed: Vec<ClaimedMark> = rows.iter().map(claim_from_row).collect::<Result<_, _>>()?;
 

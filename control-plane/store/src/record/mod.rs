@@ -14,15 +14,18 @@
 mod claims;
 mod completeness;
 mod corrections;
-mod recoveries;
 mod incidents;
 mod inputs;
 mod marks;
+mod recoveries;
 
 pub use claims::{finish_claims, lock_valid_claims};
-pub use completeness::{load_completeness, is_incomplete};
+pub use completeness::{is_incomplete, load_completeness};
 pub use corrections::{correction_at, write_history};
-pub use recoveries::{ResolvedIncident, DeferredRecovery, defer_recoveries, expedite_recoveries, release_recoveries, load_deferred_recoveries};
 pub use incidents::{correct_incident, load_incidents, set_recovered_at};
-pub use inputs::{load_watermarks, load_inputs, retention_start};
-pub use marks::{ClaimedMark, MarkReason, any_due, claim, mark_outdated, mark_all_outdated};
+pub use inputs::{load_inputs, load_watermarks, retention_start};
+pub use marks::{ClaimedMark, MarkReason, any_due, claim, mark_all_outdated, mark_outdated};
+pub use recoveries::{
+    DeferredRecovery, ResolvedIncident, defer_recoveries, expedite_recoveries,
+    load_deferred_recoveries, release_recoveries,
+};

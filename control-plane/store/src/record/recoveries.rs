@@ -46,16 +46,23 @@ pub async fn defer_recoveries(
             due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
 
-    let monitor_ids: Vec<MonitorId> = incidents.iter().map(|incident| incident.monitor_id).collect();
+    let monitor_ids: Vec<MonitorId> =
+        incidents.iter().map(|incident| incident.monitor_id).collect();
     let rows = tx.fetch_all(select_late, params![organisation_id, monitor_ids]).await?;
     let late_ids = rows.iter().map(|row| row.get::<MonitorId>("monitor_id"));
     let late_ids = late_ids.collect::<Result<BTreeSet<MonitorId>, _>>()?;
 
-    let deferred = incidents.iter().filter(|incident| incident.is_uncertain || late_ids.contains(&incident.monitor_id));
+    let deferred = incidents
+        .iter()
+        .filter(|incident| incident.is_uncertain || late_ids.contains(&incident.monitor_id));
     let (incident_ids, monitor_ids): (Vec<IncidentId>, _) =
         deferred.map(|incident| (incident.incident_id, incident.monitor_id)).unzip();
     if !incident_ids.is_empty() {
-        tx.execute(defer_intents, params![organisation_id, now, MAX_RESOLUTION_DELAY, SUPPRESSION_REASON, incident_ids]).await?;
+        tx.execute(
+            defer_intents,
+            params![organisation_id, now, MAX_RESOLUTION_DELAY, SUPPRESSION_REASON, incident_ids],
+        )
+        .await?;
         prioritise_recalculation(tx, organisation_id, monitor_ids).await?;
     }
     Ok(())
@@ -87,7 +94,13 @@ pub async fn expedite_recoveries(
             AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
                 AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
     let subject_ids: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
-    if tx.execute(sql, params![organisation_id, now + EXPEDITED_DELAY, SUPPRESSION_REASON, subject_ids]).await? > 0
+    if tx
+        .execute(
+            sql,
+            params![organisation_id, now + EXPEDITED_DELAY, SUPPRESSION_REASON, subject_ids],
+        )
+        .await?
+        > 0
     {
         prioritise_recalculation(tx, organisation_id, monitor_ids.to_vec()).await?;
     }
@@ -120,8 +133,9 @@ pub async fn load_deferred_recoveries(
         GROUP BY l.monitor_id");
 
     let spans: Vec<_> = claims.iter().map(|claim| claim.span(Timestamp::UNIX_EPOCH..now)).collect();
-    let rows =
-        tx.fetch_all(sql, params![organisation_id, SUPPRESSION_REASON, spans_to_json(&spans)]).await?;
+    let rows = tx
+        .fetch_all(sql, params![organisation_id, SUPPRESSION_REASON, spans_to_json(&spans)])
+        .await?;
     let parse_row = |row: &Row| {
         let is_due = row.get::<Timestamp>("due_at")? <= now + EXPEDITED_DELAY;
         Ok((row.get("monitor_id")?, DeferredRecovery { ended_at: row.get("ended_at")?, is_due }))
@@ -149,6 +163,11 @@ pub async fn release_recoveries(
                 WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor'
                     AND i.subject_id = l.subject_id
                     AND COALESCE(i.recovered_at, i.resolved_at, 0) <= l.until_at)");
-    let rows = calculated_until.iter().map(|(id, until)| json!({ "subject_id": id, "until_at": until }));
-    tx.execute(sql, params![organisation_id, MAX_RESOLUTION_DELAY, SUPPRESSION_REASON, encode_json_rows(rows)]).await
+    let rows =
+        calculated_until.iter().map(|(id, until)| json!({ "subject_id": id, "until_at": until }));
+    tx.execute(
+        sql,
+        params![organisation_id, MAX_RESOLUTION_DELAY, SUPPRESSION_REASON, encode_json_rows(rows)],
+    )
+    .await
 }

@@ -60,7 +60,9 @@ pub async fn load_current(
         uuids "$2", " ORDER BY c.burst_index");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter()
-        .map(|row| Ok(((row.get("monitor_id")?, row.get("region_id")?), current_result_from_row(row)?)))
+        .map(|row| {
+            Ok(((row.get("monitor_id")?, row.get("region_id")?), current_result_from_row(row)?))
+        })
         .collect()
 }
 

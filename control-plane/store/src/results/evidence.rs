@@ -46,12 +46,19 @@ pub async fn find_evidence(
     let start = incident.started_at.to_micros();
     let end = ended_at.to_micros();
 
-    let mut failures = load_boundary_failures(tx, &all_series, incident.verdict, (start, end)).await?;
+    let mut failures =
+        load_boundary_failures(tx, &all_series, incident.verdict, (start, end)).await?;
     // Sort so that the most representative failure is last.
     failures.sort_by_key(|result| {
         let is_failure = result.outcome == i64::from(Outcome::Fail as i32);
         let is_during_incident = result.started >= start;
-        (result.reason == incident.cause, is_failure, result.has_response(), is_during_incident, Reverse(result.due))
+        (
+            result.reason == incident.cause,
+            is_failure,
+            result.has_response(),
+            is_during_incident,
+            Reverse(result.due),
+        )
     });
     let Some(failed) = failures.pop() else { return Ok(None) };
 
@@ -101,7 +108,9 @@ async fn next_successes(
     let range = failed.due..=(end - Micros::MICROSECOND).min(failed.due + SEARCH_WINDOW);
     let selection = Selection::any_outcome(range, Direction::OldestFirst, 1);
     let mut successes = load_results(tx, all_series, &selection).await?;
-    successes.retain(|result| result.region != failed.region && result.outcome == i64::from(Outcome::Ok as i32));
+    successes.retain(|result| {
+        result.region != failed.region && result.outcome == i64::from(Outcome::Ok as i32)
+    });
     Ok(successes)
 }
 

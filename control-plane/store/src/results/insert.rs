@@ -3,7 +3,7 @@
 use super::{NewMissedRange, NewResult, Origin};
 use crate::latency::baselines;
 use crate::params;
-use crate::{StoreError, Tx, TxKind, encode_json_uuid, encode_json_rows, series};
+use crate::{StoreError, Tx, TxKind, encode_json_rows, encode_json_uuid, series};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::latency::is_unusual;
@@ -38,7 +38,10 @@ pub async fn insert_all(
     let region_key = |origin: &Origin| (origin.organisation_id, origin.region_id);
     let mut monitors_by_region: BTreeMap<_, BTreeSet<MonitorId>> = BTreeMap::new();
     for (origin, rows) in batches.iter().filter(|(_, rows)| !rows.is_empty()) {
-        monitors_by_region.entry(region_key(origin)).or_default().extend(rows.iter().map(|row| row.monitor_id));
+        monitors_by_region
+            .entry(region_key(origin))
+            .or_default()
+            .extend(rows.iter().map(|row| row.monitor_id));
     }
     if monitors_by_region.is_empty() {
         return Ok(vec![0; batches.len()]);
@@ -64,10 +67,10 @@ pub async fn insert_all(
                 series: series_info.id,
                 agent,
                 burst_index: if origin.undated {
-undated_index(row.confirmation_id.as_uuid())
-} else {
-row.confirmation_index
-},
+                    undated_index(row.confirmation_id.as_uuid())
+                } else {
+                    row.confirmation_index
+                },
                 burst_id: (!row.confirmation_id.is_nil()).then_some(row.confirmation_id),
                 arrival: origin.received_at - row.due.floor_millis(),
                 behind: origin.complete_through.map(|through| origin.received_at - through),

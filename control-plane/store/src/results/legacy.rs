@@ -152,10 +152,10 @@ fn check_from_row(row: &Row) -> Result<StoredCheck, StoreError> {
             slot: row.get("slot")?,
             confirmation_id,
             confirmation_index: if row.get("undated")? {
-undated_index(confirmation_id.as_uuid())
-} else {
-row.get("burst_index")?
-},
+                undated_index(confirmation_id.as_uuid())
+            } else {
+                row.get("burst_index")?
+            },
             due: row.get("due_us")?,
             started: row.get("started_us")?,
             ended: row.get("ended_us")?,

@@ -37,7 +37,7 @@ pub use insert::{insert, insert_all, insert_missed};
 pub use latest::load_latest_slots;
 pub use legacy::monitored_periods;
 pub use outcomes::OutcomeSet;
-pub use read::{Filter, Position, StoredResult, list_page, build_result};
+pub use read::{Filter, Position, StoredResult, build_result, list_page};
 pub(crate) use recent::load_recent;
 pub use search::{SearchPage, search};
 pub use span::{Direction, count, load_latest, load_range};

@@ -97,7 +97,8 @@ pub async fn list_page(
 ) -> Result<Vec<StoredResult>, StoreError> {
     let limit = usize::try_from(limit).unwrap_or(0);
     let max_due_us = before.map_or(TimestampMicros::MAX, |before| before.due);
-    let filter = Filter { region, outcomes: OutcomeSet::ALL, due: TimestampMicros::MIN..=max_due_us };
+    let filter =
+        Filter { region, outcomes: OutcomeSet::ALL, due: TimestampMicros::MIN..=max_due_us };
     filtered_page(tx, organisation_id, monitor_id, &filter, before, limit).await
 }
 
@@ -123,7 +124,8 @@ pub(super) async fn filtered_page(
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, filter.region).await? {
         let checks = select_checks(tx, &series, &selection).await?;
         let results = checks.into_iter().map(|check| result_from_check(&series, check));
-        merged.extend(results.filter(|result| before.is_none_or(|before| result.position < before)));
+        merged
+            .extend(results.filter(|result| before.is_none_or(|before| result.position < before)));
     }
 
     merged.sort_by_key(|result| Reverse(result.position));

@@ -20,29 +20,29 @@ use std::ops::RangeInclusive;
 struct CheckRow {
     series: i64,
     #[serde(rename = "due_us")]
-due: TimestampMicros,
+    due: TimestampMicros,
     #[serde(rename = "late_us")]
-late: Micros,
+    late: Micros,
     #[serde(rename = "total_us")]
-total: Micros,
+    total: Micros,
     revision: i64,
     burst_index: i64,
     slot: i64,
     outcome: i64,
     #[serde(rename = "arrival_ms")]
-arrival: TimeDelta,
+    arrival: TimeDelta,
     #[serde(rename = "behind_ms")]
-behind: Option<TimeDelta>,
+    behind: Option<TimeDelta>,
     #[serde(rename = "resolve_us")]
-resolve: Option<Micros>,
+    resolve: Option<Micros>,
     #[serde(rename = "connect_us")]
-connect: Option<Micros>,
+    connect: Option<Micros>,
     #[serde(rename = "tls_us")]
-tls: Option<Micros>,
+    tls: Option<Micros>,
     #[serde(rename = "processing_us")]
-processing: Option<Micros>,
+    processing: Option<Micros>,
     #[serde(rename = "transfer_us")]
-transfer: Option<Micros>,
+    transfer: Option<Micros>,
     address: Option<String>,
     status: Option<i64>,
     body_bytes: i64,
@@ -104,7 +104,8 @@ pub(super) async fn load_all_recent(
                 WHERE series = l.series AND due_us BETWEEN l.from_us AND l.until_us OFFSET 0) k"),
     };
 
-    let monitor_by_series: BTreeMap<_, _> = ranges.iter().map(|(series, _)| (series.id, series.monitor_id)).collect();
+    let monitor_by_series: BTreeMap<_, _> =
+        ranges.iter().map(|(series, _)| (series.id, series.monitor_id)).collect();
     let mut by_series: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
     for row in fetch_json_rows::<CheckRow>(tx, sql, params![ranges_to_json(ranges)]).await? {
         let monitor_id = monitor_by_series.get(&row.series).copied().unwrap_or_default();
@@ -196,9 +197,14 @@ impl CheckRow {
 
 /// Decodes a hex-encoded column. An empty string means `NULL`, because these columns never store
 /// empty values.
-fn decode_hex_column(column: &'static str, digits: Option<String>) -> Result<Option<Vec<u8>>, StoreError> {
+fn decode_hex_column(
+    column: &'static str,
+    digits: Option<String>,
+) -> Result<Option<Vec<u8>>, StoreError> {
     let digits = digits.filter(|digits| !digits.is_empty());
-    digits.map(|digits| hex::decode(digits).map_err(|error| column_error(column, error))).transpose()
+    digits
+        .map(|digits| hex::decode(digits).map_err(|error| column_error(column, error)))
+        .transpose()
 }
 
 fn column_error(

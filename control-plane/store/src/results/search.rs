@@ -5,7 +5,7 @@
 
 use super::read::{Filter, filtered_page};
 use super::{OutcomeSet, Position, StoredResult};
-use crate::limits::{MAX_SCANNED_SEGMENTS, MAX_SCANNED_RESULTS};
+use crate::limits::{MAX_SCANNED_RESULTS, MAX_SCANNED_SEGMENTS};
 use crate::params;
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
@@ -38,7 +38,8 @@ pub async fn search(
 
     let mut cutoff = None;
     if filter.outcomes != OutcomeSet::ALL {
-        let all_series = series::list_for_monitor(tx, organisation_id, monitor_id, filter.region).await?;
+        let all_series =
+            series::list_for_monitor(tx, organisation_id, monitor_id, filter.region).await?;
         let packed_cutoff = segment_scan_cutoff(tx, &all_series, &filter.due).await?;
         cutoff = packed_cutoff.max(row_scan_cutoff(tx, &all_series, &filter.due).await?);
     }
@@ -49,10 +50,10 @@ pub async fn search(
     let has_more = results.len() > limit;
     results.truncate(limit);
     let next = if has_more {
-results.last().map(|result| result.position)
-} else {
-cutoff.map(|due_us| Position::upper_bound(due_us - Micros::MICROSECOND))
-};
+        results.last().map(|result| result.position)
+    } else {
+        cutoff.map(|due_us| Position::upper_bound(due_us - Micros::MICROSECOND))
+    };
     Ok(SearchPage { results, next })
 }
 
@@ -72,7 +73,10 @@ async fn segment_scan_cutoff(
     let last_day = epoch_day(*range.end());
     let mut days: Vec<(i64, i64)> = Vec::new();
     for series in all_series {
-        for row in tx.fetch_all(SQL, params![series.id, first_day, last_day, MAX_SCANNED_SEGMENTS + 1]).await? {
+        for row in tx
+            .fetch_all(SQL, params![series.id, first_day, last_day, MAX_SCANNED_SEGMENTS + 1])
+            .await?
+        {
             days.push((row.get("day")?, row.get("checks")?));
         }
     }
@@ -85,7 +89,9 @@ async fn segment_scan_cutoff(
         let (older_day, _) = pair[1];
         searched_days += 1;
         searched_results += checks;
-        if older_day < day && (searched_days >= MAX_SCANNED_SEGMENTS || searched_results >= MAX_SCANNED_RESULTS) {
+        if older_day < day
+            && (searched_days >= MAX_SCANNED_SEGMENTS || searched_results >= MAX_SCANNED_RESULTS)
+        {
             return Ok(Some(TimestampMicros::UNIX_EPOCH + day * DAY_US));
         }
     }

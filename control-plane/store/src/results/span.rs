@@ -110,7 +110,8 @@ pub(super) async fn select_from_segments(
 
     let mut checks = Vec::new();
     while checks.len() < limit && first_day <= last_day {
-        let Some((day, segment)) = segments::first_in_range(tx, series.id, first_day..=last_day, direction).await?
+        let Some((day, segment)) =
+            segments::first_in_range(tx, series.id, first_day..=last_day, direction).await?
         else {
             break;
         };
@@ -159,7 +160,9 @@ pub async fn count(
 
     // The range may cover only part of the first and last days, so count their checks individually.
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, None).await? {
-        for day in [Some(first_day), (last_day > first_day).then_some(last_day)].into_iter().flatten() {
+        for day in
+            [Some(first_day), (last_day > first_day).then_some(last_day)].into_iter().flatten()
+        {
             let Some(segment) = segments::get(tx, series.id, day).await? else { continue };
             let in_range = segment.checks().iter().filter(|check| range.contains(&check.due));
             count += in_range.count() as i64;

@@ -1,10 +1,10 @@
 //! Reads short time ranges from many series using batched queries.
 
 use super::recent::load_all_recent;
-use super::span::{Direction, Selection, select_from_segments, select_checks};
+use super::span::{Direction, Selection, select_checks, select_from_segments};
 use crate::params;
 use crate::series::Series;
-use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use hyperverge_control_core::series::{StoredCheck, epoch_day};
 use hyperverge_control_core::time::TimestampMicros;
 use serde_json::json;
@@ -41,13 +41,16 @@ pub async fn load_ranges(
 
     let mut unbatched = BTreeSet::new();
     let mut with_segments = BTreeSet::new();
-    for row in tx.fetch_all(sql, params![ranges_to_json(ranges), MAX_ROWS_PER_BATCHED_RANGE]).await? {
+    for row in
+        tx.fetch_all(sql, params![ranges_to_json(ranges), MAX_ROWS_PER_BATCHED_RANGE]).await?
+    {
         let series: i64 = row.get("series")?;
         unbatched.extend(row.get::<bool>("is_alone")?.then_some(series));
         with_segments.extend(row.get::<bool>("is_packed")?.then_some(series));
     }
 
-    let batched: Vec<_> = ranges.iter().filter(|(series, _)| !unbatched.contains(&series.id)).cloned().collect();
+    let batched: Vec<_> =
+        ranges.iter().filter(|(series, _)| !unbatched.contains(&series.id)).cloned().collect();
     let mut rows = load_all_recent(tx, &batched).await?;
     let mut results = Vec::new();
     for (series, range) in ranges {

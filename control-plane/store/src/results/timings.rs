@@ -3,7 +3,7 @@
 
 use super::NewResult;
 use crate::params;
-use crate::{Dialect, StoreError, Tx, fetch_json_rows, gathered, encode_json_rows};
+use crate::{Dialect, StoreError, Tx, encode_json_rows, fetch_json_rows, gathered};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -81,7 +81,8 @@ pub async fn load_timings_since(
     );
     let mut rows: Vec<TimingRow> = fetch_json_rows(tx, sql, params![series_json]).await?;
     rows.sort_unstable_by_key(|row| row.0);
-    rows.into_iter().for_each(|row| by_series.entry(row.10).or_default().push(result_from_row(row)));
+    rows.into_iter()
+        .for_each(|row| by_series.entry(row.10).or_default().push(result_from_row(row)));
     Ok(by_series)
 }
 

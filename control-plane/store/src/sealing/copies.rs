@@ -50,7 +50,10 @@ pub(super) async fn redact_notice_targets(tx: &mut Tx) -> Result<u64, StoreError
             *target = redact_target(target);
         }
     };
-    redact_column(tx, texts!("deliveries", "id", "notice", "%://%=%"), |text| transform_json(text, redact)).await
+    redact_column(tx, texts!("deliveries", "id", "notice", "%://%=%"), |text| {
+        transform_json(text, redact)
+    })
+    .await
 }
 
 /// Redacts the old and new flow steps recorded in audit log entries.
@@ -69,7 +72,10 @@ pub(super) async fn redact_audit_log(tx: &mut Tx) -> Result<u64, StoreError> {
 }
 
 /// Redacts the result messages quoted in region states, incidents and notifications.
-pub(super) async fn redact_quoted_messages(tx: &mut Tx, redact: RedactFn) -> Result<u64, StoreError> {
+pub(super) async fn redact_quoted_messages(
+    tx: &mut Tx,
+    redact: RedactFn,
+) -> Result<u64, StoreError> {
     let states = quoting!("region_states", "monitor_id", "message");
     let mut changed = redact_column(tx, states, redact).await?;
     for column in [
@@ -77,8 +83,10 @@ pub(super) async fn redact_quoted_messages(tx: &mut Tx, redact: RedactFn) -> Res
         quoting!("incident_events", "incident_id", "evidence"),
         quoting!("deliveries", "id", "notice"),
     ] {
-        changed +=
-            redact_column(tx, column, |text| transform_json(text, |json| redact_json_strings(json, redact))).await?;
+        changed += redact_column(tx, column, |text| {
+            transform_json(text, |json| redact_json_strings(json, redact))
+        })
+        .await?;
     }
     Ok(changed)
 }
@@ -91,7 +99,9 @@ fn redact_json_strings(json: &mut Value, redact: RedactFn) {
             }
         }
         Value::Array(items) => items.iter_mut().for_each(|item| redact_json_strings(item, redact)),
-        Value::Object(fields) => fields.values_mut().for_each(|value| redact_json_strings(value, redact)),
+        Value::Object(fields) => {
+            fields.values_mut().for_each(|value| redact_json_strings(value, redact))
+        }
         _ => {}
     }
 }
@@ -118,7 +128,8 @@ async fn redact_column(
             cursor = (row.get("organisation_id")?, row.get("id")?);
             let text: String = row.get("text")?;
             if let Some(redacted) = redact(&text) {
-                changed += tx.execute(column.write, params![cursor.0, cursor.1, text, redacted]).await?;
+                changed +=
+                    tx.execute(column.write, params![cursor.0, cursor.1, text, redacted]).await?;
             }
         }
         if rows.is_empty() {

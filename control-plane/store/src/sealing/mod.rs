@@ -14,10 +14,10 @@
 //! | `responses` | Result messages and body samples of all series, in the background |
 
 mod addresses;
-mod responses;
-mod monitors;
-mod results;
 mod copies;
+mod monitors;
+mod responses;
+mod results;
 
 pub use responses::RedactionStep;
 
@@ -90,13 +90,15 @@ async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
     let changed = addresses::encrypt_channels(tx, keys).await?
         + copies::redact_notice_targets(tx).await?
         + monitors::encrypt_assignment_sets(tx, keys).await?;
-    rewrite_if_changed(tx, changed, rewritten!("channels", "deliveries", "assignment_set_parts")).await
+    rewrite_if_changed(tx, changed, rewritten!("channels", "deliveries", "assignment_set_parts"))
+        .await
 }
 
 /// Encrypts or redacts the secrets that releases after 0.1.0 also stored in plain text. This is
 /// idempotent.
 async fn migrate_remaining_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    let specs = monitors::encrypt_current_specs(tx, keys).await? + monitors::encrypt_revisions(tx, keys).await?;
+    let specs = monitors::encrypt_current_specs(tx, keys).await?
+        + monitors::encrypt_revisions(tx, keys).await?;
     let audit_entries = copies::redact_audit_log(tx).await?;
     let jobs = addresses::encrypt_ping_keys(tx, keys).await?;
     let subscribers = addresses::encrypt_subscribers(tx, keys).await?;

@@ -3,7 +3,7 @@
 use super::BATCH_SIZE;
 use crate::assignments::part_encryption_context;
 use crate::params;
-use crate::{Row, StoreError, Tx, to_json_column, specs};
+use crate::{Row, StoreError, Tx, specs, to_json_column};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets;
@@ -21,8 +21,10 @@ pub(super) async fn encrypt_current_specs(tx: &mut Tx, keys: &Keys) -> Result<u6
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, BATCH_SIZE]).await?;
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("id")?);
-            if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)? {
-                changed += tx.execute(UPDATE, params![cursor.0, cursor.1, redacted, encrypted]).await?;
+            if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)?
+            {
+                changed +=
+                    tx.execute(UPDATE, params![cursor.0, cursor.1, redacted, encrypted]).await?;
             }
         }
         if rows.is_empty() {
@@ -56,7 +58,8 @@ pub(super) async fn encrypt_revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, S
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, cursor.2, BATCH_SIZE]).await?;
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("monitor_id")?, row.get("revision")?);
-            if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)? {
+            if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)?
+            {
                 let values = params![cursor.0, cursor.1, cursor.2, redacted, encrypted];
                 changed += tx.execute(UPDATE, values).await?;
             }
@@ -80,8 +83,10 @@ fn redact_and_encrypt(
     let Ok(spec) = specs::redacted_from_row(row) else { return Ok(None) };
     let stored_json: String = row.get("open_spec")?;
     let encrypted: Option<Vec<u8>> = row.get("sealed_spec")?;
-    let full_json = specs::decrypt(keys, organisation_id, monitor_id, &stored_json, encrypted.as_deref()).ok();
-    let full_spec: Option<MonitorSpec> = full_json.and_then(|json| serde_json::from_str(&json).ok());
+    let full_json =
+        specs::decrypt(keys, organisation_id, monitor_id, &stored_json, encrypted.as_deref()).ok();
+    let full_spec: Option<MonitorSpec> =
+        full_json.and_then(|json| serde_json::from_str(&json).ok());
 
     // Ignore the decrypted form if it uses named secrets, because their values may be in fields
     // that redaction doesn't cover.
@@ -91,7 +96,8 @@ fn redact_and_encrypt(
         return Ok(None);
     }
 
-    let encrypted = encrypted.unwrap_or_else(|| specs::encrypt(keys, organisation_id, monitor_id, &stored_json));
+    let encrypted = encrypted
+        .unwrap_or_else(|| specs::encrypt(keys, organisation_id, monitor_id, &stored_json));
     Ok(Some((to_json_column("open_spec", &redacted)?, encrypted)))
 }
 

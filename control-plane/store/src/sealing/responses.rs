@@ -3,8 +3,8 @@
 //! This can take minutes for a long history, so it runs incrementally. `upkeep.position` holds the
 //! ID of the last series processed.
 
-use super::results::RedactedSeries;
 use super::copies;
+use super::results::RedactedSeries;
 use crate::{Dialect, StoreError, Tx, params};
 use hyperverge_protocol::redaction::redact_message;
 
@@ -29,11 +29,16 @@ impl RedactionStep {
         const SELECT_POSITION: &str = "SELECT position FROM upkeep WHERE name = $1";
         const SELECT_NEXT_SERIES: &str = "SELECT id FROM series WHERE id > $1 ORDER BY id LIMIT $2";
 
-        let Some(row) = tx.fetch_optional(SELECT_POSITION, params![TASK_NAME]).await? else { return Ok(None) };
+        let Some(row) = tx.fetch_optional(SELECT_POSITION, params![TASK_NAME]).await? else {
+            return Ok(None);
+        };
         let after: i64 = row.get("position")?;
 
         let mut step = Self { is_first: after == 0, series: Vec::new(), position: None };
-        for id in tx.fetch_as(SELECT_NEXT_SERIES, params![after, MAX_SERIES_PER_STEP], |row| row.get("id")).await? {
+        for id in tx
+            .fetch_as(SELECT_NEXT_SERIES, params![after, MAX_SERIES_PER_STEP], |row| row.get("id"))
+            .await?
+        {
             step.series.push(RedactedSeries::read(tx, id, redact_message).await?);
             step.position = Some(id);
             if step.series.iter().map(RedactedSeries::len).sum::<usize>() >= MAX_CHANGES_PER_STEP {
@@ -47,7 +52,8 @@ impl RedactionStep {
     pub async fn write(self, tx: &mut Tx) -> Result<bool, StoreError> {
         const UPDATE_POSITION: &str = "UPDATE upkeep SET position = $2 WHERE name = $1";
         const DELETE_TASK: &str = "DELETE FROM upkeep WHERE name = $1";
-        const SCHEDULE_OVERWRITE: &str = "INSERT INTO upkeep (name, position) VALUES ('overwrite_unused', 0)
+        const SCHEDULE_OVERWRITE: &str =
+            "INSERT INTO upkeep (name, position) VALUES ('overwrite_unused', 0)
             ON CONFLICT (name) DO UPDATE SET position = 0";
 
         if self.is_first {

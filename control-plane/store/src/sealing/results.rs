@@ -41,8 +41,13 @@ pub(super) async fn redact_results(tx: &mut Tx) -> Result<u64, StoreError> {
 impl RedactedSeries {
     /// Reads and redacts a series' results. Corrupt segments are skipped so that they don't block
     /// the rest.
-    pub(super) async fn read(tx: &mut Tx, series: i64, redact: RedactFn) -> Result<Self, StoreError> {
-        const SELECT_CHECKS: &str = "SELECT due_us, revision, burst_index, message, sample FROM checks
+    pub(super) async fn read(
+        tx: &mut Tx,
+        series: i64,
+        redact: RedactFn,
+    ) -> Result<Self, StoreError> {
+        const SELECT_CHECKS: &str =
+            "SELECT due_us, revision, burst_index, message, sample FROM checks
             WHERE series = $1 AND message IS NOT NULL";
         const SELECT_SEGMENTS: &str = "SELECT day, body FROM segments WHERE series = $1";
 
@@ -57,7 +62,9 @@ impl RedactedSeries {
         }
 
         for row in tx.fetch_all(SELECT_SEGMENTS, params![series]).await? {
-            let Ok(mut segment) = DaySegment::unpack(&row.get::<Vec<u8>>("body")?) else { continue };
+            let Ok(mut segment) = DaySegment::unpack(&row.get::<Vec<u8>>("body")?) else {
+                continue;
+            };
             if segment.rewrite_text_fields(redact, redact_sample) {
                 redacted.days.push((row.get("day")?, segment.pack()));
             }

@@ -21,7 +21,9 @@ pub fn find_lock_holder(file: &File) -> io::Result<Option<String>> {
 }
 
 /// Waits until no control plane of an older version has the file open.
-pub(super) async fn wait_for_older_processes(options: &SqliteConnectOptions) -> Result<(), StoreError> {
+pub(super) async fn wait_for_older_processes(
+    options: &SqliteConnectOptions,
+) -> Result<(), StoreError> {
     let path = options.get_filename();
     let open_error = |error: io::Error| StoreError::Open(error.into());
     let mut waiter = UpgradeWaiter::new();
@@ -36,7 +38,8 @@ pub(super) async fn wait_for_older_processes(options: &SqliteConnectOptions) -> 
 
 /// Returns `true` if the database has a schema from before secrets were encrypted.
 async fn predates_encryption(options: &SqliteConnectOptions) -> Result<bool, StoreError> {
-    const COUNT_MIGRATION_TABLES: &str = "SELECT COUNT(*) FROM sqlite_schema WHERE name = '_sqlx_migrations'";
+    const COUNT_MIGRATION_TABLES: &str =
+        "SELECT COUNT(*) FROM sqlite_schema WHERE name = '_sqlx_migrations'";
     const SELECT_VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
 
     let options = options.clone().create_if_missing(false);

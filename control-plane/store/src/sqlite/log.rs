@@ -7,7 +7,7 @@
 //! A checkpoint holds the write lock. With a concurrent writer it would never catch up, and the WAL
 //! would keep growing.
 
-use crate::limits::{SQLITE_COMMITS_PER_CHECKPOINT, SQLITE_CHECKPOINT_IDLE_TIME};
+use crate::limits::{SQLITE_CHECKPOINT_IDLE_TIME, SQLITE_COMMITS_PER_CHECKPOINT};
 use hyperverge_logging::debug;
 use sqlx::SqlitePool;
 use std::sync::Arc;
@@ -70,7 +70,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("log.db");
         let database = Database::open(&format!("sqlite://{}", file.display())).await.unwrap();
-        let is_checkpointed = || String::from_utf8_lossy(&std::fs::read(&file).unwrap()).contains(MARKER);
+        let is_checkpointed =
+            || String::from_utf8_lossy(&std::fs::read(&file).unwrap()).contains(MARKER);
 
         for number in 0..SQLITE_COMMITS_PER_CHECKPOINT {
             assert!(!is_checkpointed(), "copied after {number} commits");
@@ -85,6 +86,8 @@ mod tests {
                 tokio::task::yield_now().await;
             }
         };
-        tokio::time::timeout(Duration::from_secs(30), wait_for_checkpoint).await.expect("the log is copied");
+        tokio::time::timeout(Duration::from_secs(30), wait_for_checkpoint)
+            .await
+            .expect("the log is copied");
     }
 }

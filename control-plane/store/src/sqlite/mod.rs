@@ -8,17 +8,17 @@
 //! in memory, because a container with a read-only root has no temporary directory. The database
 //! file is readable only by its owner.
 
+mod file_locks;
 mod log;
 mod results;
 mod unused;
-mod file_locks;
 
-pub use unused::OverwriteProgress;
 pub use file_locks::find_lock_holder;
+pub use unused::OverwriteProgress;
 
 use self::log::Checkpointer;
-use super::tx_connection::TxConnection;
 use super::tx::{Tx, TxKind};
+use super::tx_connection::TxConnection;
 use super::value::RowKind;
 use super::{Row, StoreError, Value, migrator};
 use crate::limits::SQLITE_WRITE_LOCK_TIMEOUT;
@@ -94,9 +94,11 @@ impl Database {
     async fn connect(options: SqliteConnectOptions) -> Result<Self, StoreError> {
         // Skip the health check on acquire: an idle file connection cannot break, and the check
         // costs two context switches.
-        let pool_options = |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
+        let pool_options =
+            |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
         let writer_options = options.clone().pragma("cache_size", WRITER_CACHE_SIZE);
-        let writer = pool_options(1).connect_with(writer_options).await.map_err(StoreError::Open)?;
+        let writer =
+            pool_options(1).connect_with(writer_options).await.map_err(StoreError::Open)?;
         let readers = pool_options(MAX_READERS).connect_lazy_with(options.read_only(true));
 
         let write_lock = Arc::default();
@@ -109,14 +111,19 @@ impl Database {
     }
 
     async fn acquire_write_lock(&self) -> Result<OwnedMutexGuard<()>, StoreError> {
-        let guard = tokio::time::timeout(SQLITE_WRITE_LOCK_TIMEOUT, self.write_lock.clone().lock_owned()).await;
+        let guard =
+            tokio::time::timeout(SQLITE_WRITE_LOCK_TIMEOUT, self.write_lock.clone().lock_owned())
+                .await;
         guard.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))
     }
 
     pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
         let guard = self.acquire_write_lock().await?;
         let conn = TxConnection::begin(self.writer.acquire().await?, "BEGIN IMMEDIATE").await?;
-        Ok(Tx::new(TxKind::Sqlite(Transaction { conn, write_guard: Some((guard, self.checkpointer.clone())) })))
+        Ok(Tx::new(TxKind::Sqlite(Transaction {
+            conn,
+            write_guard: Some((guard, self.checkpointer.clone())),
+        })))
     }
 
     pub(super) async fn begin_read_only(&self) -> Result<Tx, StoreError> {
@@ -158,7 +165,8 @@ impl Transaction {
         on_row: &mut (dyn FnMut(Row) + Send),
     ) -> Result<(), StoreError> {
         let query = sqlx::query_with(sql, bind(params)?);
-        let rows = self.conn.connection().fetch(query).map_ok(|row| on_row(Row(RowKind::Sqlite(row))));
+        let rows =
+            self.conn.connection().fetch(query).map_ok(|row| on_row(Row(RowKind::Sqlite(row))));
         let outcome = rows.try_collect::<()>().await;
         Ok(self.conn.record_result(outcome, is_usable_after)?)
     }

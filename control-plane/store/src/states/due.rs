@@ -34,7 +34,8 @@ pub async fn find_unsteady(
                     WHERE r.organisation_id = $1 AND r.monitor_id = m.monitor_id AND r.region_id = $2))
             AND m.monitor_id ", uuids "$3", " ORDER BY m.monitor_id");
     let lane = i64::from(i32::from(Lane::Backlog));
-    let values = params![organisation_id, region_id, monitor_ids, now - LATE_RESULT_THRESHOLD, lane];
+    let values =
+        params![organisation_id, region_id, monitor_ids, now - LATE_RESULT_THRESHOLD, lane];
     tx.fetch_as(sql, values, |row| row.get("monitor_id")).await
 }
 
@@ -94,8 +95,16 @@ pub async fn due_for_evaluation(
 
     let (since, until) = fresh_range.into_inner();
     let now = tx.now().await?;
-    let values =
-        params![organisation_id, since, until, after, limit, now, now + MAX_EVALUATION_INTERVAL, last];
+    let values = params![
+        organisation_id,
+        since,
+        until,
+        after,
+        limit,
+        now,
+        now + MAX_EVALUATION_INTERVAL,
+        last
+    ];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }

@@ -3,12 +3,12 @@
 //! `region_states` has no row for a region that is steadily up. `monitor_states` has one row per
 //! monitor, which must be locked to change the verdict.
 
-mod lagging;
 mod delays;
 mod due;
 mod failure;
-mod ongoing;
+mod lagging;
 mod new_verdicts;
+mod ongoing;
 mod overview;
 mod recent;
 mod regions;
@@ -19,20 +19,23 @@ mod worst;
 
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 
-pub use lagging::{LaggingMonitors, max_result_lag, apply_display_verdicts, load_display_verdicts};
 pub use delays::{delayed_until, is_catching_up};
-pub use due::{due_for_evaluation, has_more_streaks_than, nth_id_after, find_unsteady};
+pub use due::{due_for_evaluation, find_unsteady, has_more_streaks_than, nth_id_after};
 pub use hyperverge_control_core::evaluation::{MonitorState, MonitorWithRegions};
-pub use ongoing::{find_failing_in_region, update_region_states, load_states_in_region};
-pub use new_verdicts::{set_verdict, set_verdicts, mark_unmonitored};
+pub use lagging::{LaggingMonitors, apply_display_verdicts, load_display_verdicts, max_result_lag};
+pub use new_verdicts::{mark_unmonitored, set_verdict, set_verdicts};
+pub use ongoing::{find_failing_in_region, load_states_in_region, update_region_states};
 pub(crate) use overview::phases_from_row;
 pub use overview::{MonitorRegions, RegionItem, load_overview, load_overviews};
 pub use recent::{EvaluationHints, load_recent_checks, request_evaluation, save_evaluation_hints};
-pub use regions::{load_specs, load_monitors};
+pub use regions::{load_monitors, load_specs};
 pub(crate) use rows::region_state_from_row;
-pub use rows::{delete_region_state, reset_region_states, delete_region_states, upsert_region_state, upsert_region_states, load_region_states};
+pub use rows::{
+    delete_region_state, delete_region_states, load_region_states, reset_region_states,
+    upsert_region_state, upsert_region_states,
+};
 pub use stamps::{MonitorFingerprint, load_fingerprints};
-pub use verdicts::{lock, lock_available, lock_with_outages, find_up_monitors, load_verdicts};
+pub use verdicts::{find_up_monitors, load_verdicts, lock, lock_available, lock_with_outages};
 pub use worst::{Position, Rank, Ranking};
 
 /// Maximum number of rows written per statement.

@@ -1,7 +1,7 @@
 //! Stores new monitor verdicts and appends them to verdict history.
 
 use super::{MonitorState, WRITE_BATCH_SIZE};
-use crate::{StoreError, Tx, to_json_column, encode_json_uuid, params, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, params, to_json_column};
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;

@@ -1,8 +1,8 @@
 //! Fast-path queries for results that only repeat an ongoing outage.
 
-use super::{RegionStateKey, WRITE_BATCH_SIZE, upsert_region_states, region_state_from_row};
+use super::{RegionStateKey, WRITE_BATCH_SIZE, region_state_from_row, upsert_region_states};
 use crate::params;
-use crate::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use hyperverge_control_core::correlation::StateRow;
 use hyperverge_control_core::evaluation::OngoingOutage;
 use hyperverge_control_core::failure_rate::RecentChecks;
@@ -45,7 +45,10 @@ pub async fn update_region_states(
 
 /// Reads the ongoing outage from a `monitor_states` row, if the monitor is down and its
 /// `unchanged_until` is after `now`.
-pub(super) fn outage_from_row(row: &Row, now: Timestamp) -> Result<Option<OngoingOutage>, StoreError> {
+pub(super) fn outage_from_row(
+    row: &Row,
+    now: Timestamp,
+) -> Result<Option<OngoingOutage>, StoreError> {
     let until = row.get("unchanged_until")?;
     if until <= now || row.get::<String>("verdict")? != "down" {
         return Ok(None);
@@ -67,7 +70,8 @@ pub async fn load_states_in_region(
     let sql = crate::among!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3", "");
     let parse_row = |row: &Row| Ok((row.get("monitor_id")?, region_state_from_row(row)?));
-    let rows = tx.fetch_as(sql, params![organisation_id, region_id, monitor_ids], parse_row).await?;
+    let rows =
+        tx.fetch_as(sql, params![organisation_id, region_id, monitor_ids], parse_row).await?;
     Ok(rows.into_iter().collect())
 }
 
@@ -81,6 +85,7 @@ pub async fn find_failing_in_region(
     let sql = crate::among!(tx, "SELECT monitor_id, revision FROM region_states
         WHERE organisation_id = $1 AND region_id = $2 AND failures > 0 AND monitor_id ", uuids "$3", "");
     let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.get("revision")?));
-    let rows = tx.fetch_as(sql, params![organisation_id, region_id, monitor_ids], parse_row).await?;
+    let rows =
+        tx.fetch_as(sql, params![organisation_id, region_id, monitor_ids], parse_row).await?;
     Ok(rows.into_iter().collect())
 }

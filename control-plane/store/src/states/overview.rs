@@ -4,7 +4,7 @@ use super::{MonitorWithRegions, load_display_verdicts, load_monitors};
 use crate::params;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
-    VoteExclusion, RegionState, RegionView, Scope, Thresholds, Verdict, view,
+    RegionState, RegionView, Scope, Thresholds, Verdict, VoteExclusion, view,
 };
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
@@ -87,7 +87,11 @@ pub async fn load_overviews(
     Ok(overviews.collect())
 }
 
-fn build_region_items(monitor: &MonitorWithRegions, latest_results: &mut LatestResults, now: Timestamp) -> Vec<RegionItem> {
+fn build_region_items(
+    monitor: &MonitorWithRegions,
+    latest_results: &mut LatestResults,
+    now: Timestamp,
+) -> Vec<RegionItem> {
     let has_assignment = monitor.regions.iter().any(|entry| entry.assignment.is_some());
     let stale_after_ms = Thresholds::from_spec(&monitor.spec).stale_after;
 
@@ -98,7 +102,11 @@ fn build_region_items(monitor: &MonitorWithRegions, latest_results: &mut LatestR
             let RegionView { region, region_id, state, since, reason, message, failure } =
                 view(entry, stale_after_ms, now);
             let latest = region_id.and_then(|id| {
-                latest_results.remove(&(monitor.monitor_id, id, entry.assignment.as_ref()?.revision))
+                latest_results.remove(&(
+                    monitor.monitor_id,
+                    id,
+                    entry.assignment.as_ref()?.revision,
+                ))
             });
             RegionItem {
                 region,
@@ -109,7 +117,9 @@ fn build_region_items(monitor: &MonitorWithRegions, latest_results: &mut LatestR
                 message,
                 failure, // Having no assignments is normal for a new or paused monitor, so only report
                 // revocations in that case.
-                no_vote_reason: entry.vote_exclusion.filter(|cause| has_assignment || *cause == VoteExclusion::Revoked),
+                no_vote_reason: entry
+                    .vote_exclusion
+                    .filter(|cause| has_assignment || *cause == VoteExclusion::Revoked),
                 phases: latest.as_ref().map(|result| result.phases),
                 details: latest.and_then(|result| result.details),
             }
@@ -155,7 +165,8 @@ async fn load_latest_results(
 
 /// Reads a check's timing breakdown from the five phase columns.
 pub(crate) fn phases_from_row(row: &Row) -> Result<Phases, StoreError> {
-    let read_phase = |column| Ok::<_, StoreError>(row.get::<Option<Micros>>(column)?.map(duration_from_micros));
+    let read_phase =
+        |column| Ok::<_, StoreError>(row.get::<Option<Micros>>(column)?.map(duration_from_micros));
     Ok(Phases {
         resolve: read_phase("resolve_us")?,
         connect: read_phase("connect_us")?,

@@ -2,7 +2,7 @@
 //! evaluation can be skipped.
 
 use crate::params;
-use crate::{StoreError, Tx, to_json_column, encode_json_uuid, encode_json_rows};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, to_json_column};
 use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -90,7 +90,9 @@ pub async fn request_evaluation(
     }
 
     let locked = super::lock(tx, organisation_id, ids).await?;
-    let hints: Vec<_> =
-        locked.iter().map(|state| EvaluationHints::unchanged(state.monitor_id, Timestamp::UNIX_EPOCH)).collect();
+    let hints: Vec<_> = locked
+        .iter()
+        .map(|state| EvaluationHints::unchanged(state.monitor_id, Timestamp::UNIX_EPOCH))
+        .collect();
     save_evaluation_hints(tx, organisation_id, &hints).await
 }

@@ -2,10 +2,12 @@
 
 use super::load_region_states;
 use crate::params;
-use crate::{StoreError, Tx, assignments, comparisons, fetch_json_rows, gathered, heartbeats, votes};
+use crate::{
+    StoreError, Tx, assignments, comparisons, fetch_json_rows, gathered, heartbeats, votes,
+};
 use hyperverge_control_core::assignment::{Slots, voting_region_names};
 use hyperverge_control_core::correlation::{
-    VoteEligibility, MonitorRegion, RegionAssignment, StateRow, vote_exclusions,
+    MonitorRegion, RegionAssignment, StateRow, VoteEligibility, vote_exclusions,
 };
 use hyperverge_control_core::evaluation::MonitorWithRegions;
 use hyperverge_control_core::heartbeat::{PingHistory, job_region, job_status};
@@ -30,7 +32,8 @@ pub async fn load_monitors(
     monitor_ids: &[MonitorId],
 ) -> Result<Vec<MonitorWithRegions>, StoreError> {
     let regions = assignments::list_active_regions(tx, organisation_id).await?;
-    let (mut current_assignments, with_results) = load_assignments(tx, organisation_id, monitor_ids).await?;
+    let (mut current_assignments, with_results) =
+        load_assignments(tx, organisation_id, monitor_ids).await?;
     let mut states: BTreeMap<(MonitorId, RegionId), StateRow> =
         load_region_states(tx, organisation_id, monitor_ids.to_vec())
             .await?
@@ -38,9 +41,11 @@ pub async fn load_monitors(
             .map(|(monitor, region, row)| ((monitor, region), row))
             .collect();
 
-    let (specs, mut revision_times) = load_specs_with_edit_times(tx, organisation_id, monitor_ids).await?;
+    let (specs, mut revision_times) =
+        load_specs_with_edit_times(tx, organisation_id, monitor_ids).await?;
     let heartbeat_specs = specs.iter().filter(|(_, _, spec)| spec.kind == Kind::Heartbeat);
-    let heartbeat_regions = load_heartbeat_regions(tx, organisation_id, heartbeat_specs.collect()).await?;
+    let heartbeat_regions =
+        load_heartbeat_regions(tx, organisation_id, heartbeat_specs.collect()).await?;
     let compared_specs = specs.iter().filter(|(_, _, spec)| !spec.agree.is_empty());
     let compared_ids = compared_specs.map(|(id, ..)| *id).collect();
     let differences = comparisons::load_differences(tx, organisation_id, compared_ids).await?;
@@ -64,7 +69,8 @@ pub async fn load_monitors(
 
         let difference = differences.get(&monitor_id);
         let configured = spec.regions.iter().map(String::as_str);
-        let public_regions = regions.iter().filter(|region| !region.is_private).map(|region| region.name.as_str());
+        let public_regions =
+            regions.iter().filter(|region| !region.is_private).map(|region| region.name.as_str());
         let monitor_regions = voting_region_names(configured, public_regions)
             .into_iter()
             .map(|name| {
@@ -113,14 +119,18 @@ async fn mark_non_voting_regions(
 ) -> Result<(), StoreError> {
     let revoked = votes::revoked_regions(tx, organisation_id).await?;
     let needs_lookup = |monitor: &&mut MonitorWithRegions| {
-        let can_vote =
-            |id: RegionId| with_results.contains(&(monitor.monitor_id, id)) && !revoked.contains(&id);
-        let all_can_vote =
-            monitor.regions.iter().all(|region| region.assignment.is_some() && region.region_id.is_some_and(can_vote));
+        let can_vote = |id: RegionId| {
+            with_results.contains(&(monitor.monitor_id, id)) && !revoked.contains(&id)
+        };
+        let all_can_vote = monitor
+            .regions
+            .iter()
+            .all(|region| region.assignment.is_some() && region.region_id.is_some_and(can_vote));
         monitor.spec.kind != Kind::Heartbeat && !all_can_vote
     };
 
-    let candidates: Vec<&mut MonitorWithRegions> = monitors.iter_mut().filter(needs_lookup).collect();
+    let candidates: Vec<&mut MonitorWithRegions> =
+        monitors.iter_mut().filter(needs_lookup).collect();
     let ids = candidates.iter().map(|monitor| monitor.monitor_id).collect();
     let abilities = votes::load_eligibility(tx, organisation_id, ids).await?;
 
@@ -131,7 +141,11 @@ async fn mark_non_voting_regions(
             VoteEligibility { is_revoked, ..stored.copied().unwrap_or_default() }
         };
         let reasons = vote_exclusions(&monitor.regions.iter().map(ability).collect::<Vec<_>>());
-        monitor.regions.iter_mut().zip(reasons).for_each(|(region, reason)| region.vote_exclusion = reason);
+        monitor
+            .regions
+            .iter_mut()
+            .zip(reasons)
+            .for_each(|(region, reason)| region.vote_exclusion = reason);
     }
     Ok(())
 }
@@ -198,7 +212,8 @@ async fn load_assignments(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
-) -> Result<(BTreeMap<MonitorRegionKey, RegionAssignment>, BTreeSet<MonitorRegionKey>), StoreError> {
+) -> Result<(BTreeMap<MonitorRegionKey, RegionAssignment>, BTreeSet<MonitorRegionKey>), StoreError>
+{
     let sql = gathered!(tx, "a.revision, a.first_slot, a.anchor_ms, a.interval_ms, a.first_due_ms, a.predecessor_through,
         a.able_at, g.complete_through, g.discredited_at", bytes [], uuids ["a.monitor_id", "a.region_id"],
         "FROM assignments a JOIN agents g ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
@@ -244,11 +259,11 @@ struct AssignmentRow {
     revision: i64,
     first_slot: i64,
     #[serde(rename = "anchor_ms")]
-anchor: Timestamp,
+    anchor: Timestamp,
     #[serde(rename = "interval_ms")]
-interval: TimeDelta,
+    interval: TimeDelta,
     #[serde(rename = "first_due_ms")]
-first_due: Option<Timestamp>,
+    first_due: Option<Timestamp>,
     predecessor_through: Option<Timestamp>,
     able_at: Option<Timestamp>,
     complete_through: Option<Timestamp>,

@@ -1,7 +1,7 @@
 //! Reads and writes `region_states`, which has a row for each region that is not steadily up.
 
 use super::{RegionStateKey, WRITE_BATCH_SIZE, failure};
-use crate::{Row, StoreError, Tx, encode_json_uuid, params, encode_json_rows};
+use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, params};
 use hyperverge_control_core::correlation::{ConfirmationDedup, StateRow};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
@@ -15,7 +15,9 @@ pub async fn load_region_states(
 ) -> Result<Vec<(MonitorId, RegionId, StateRow)>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id, region_id");
-    let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.get("region_id")?, region_state_from_row(row)?));
+    let parse_row = |row: &Row| {
+        Ok((row.get("monitor_id")?, row.get("region_id")?, region_state_from_row(row)?))
+    };
     tx.fetch_as(sql, params![organisation_id, monitor_ids], parse_row).await
 }
 

@@ -29,16 +29,18 @@ pub async fn load_fingerprints(
     let select_verdicts = gathered!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
         "FROM monitor_states WHERE organisation_id = $1");
 
-    let revision_rows: Vec<(i64, MonitorId)> = fetch_json_rows(tx, select_revisions, params![organisation_id]).await?;
+    let revision_rows: Vec<(i64, MonitorId)> =
+        fetch_json_rows(tx, select_revisions, params![organisation_id]).await?;
     let revisions: BTreeMap<MonitorId, i64> =
         revision_rows.into_iter().map(|(revision, id)| (id, revision)).collect();
 
     let lagging = LaggingMonitors::load(tx, organisation_id, None).await?;
-    let to_fingerprint = |(verdict, scope, since, id): (Verdict, Option<Scope>, Timestamp, MonitorId)| {
-        let revision = *revisions.get(&id)?;
-        let (verdict, since) = lagging.display_verdict(id, (verdict, since));
-        Some((id, MonitorFingerprint { revision, verdict, scope, since }))
-    };
+    let to_fingerprint =
+        |(verdict, scope, since, id): (Verdict, Option<Scope>, Timestamp, MonitorId)| {
+            let revision = *revisions.get(&id)?;
+            let (verdict, since) = lagging.display_verdict(id, (verdict, since));
+            Some((id, MonitorFingerprint { revision, verdict, scope, since }))
+        };
     let verdicts = fetch_json_rows(tx, select_verdicts, params![organisation_id]).await?;
     Ok(verdicts.into_iter().filter_map(to_fingerprint).collect())
 }

@@ -60,7 +60,8 @@ pub async fn lock_with_outages(
     let select_for_update = crate::among!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id FOR UPDATE");
     let sql = tx.for_update(select, select_for_update);
-    let parse_row = |row: &Row| Ok((monitor_state_from_row(row)?, ongoing::outage_from_row(row, now)?));
+    let parse_row =
+        |row: &Row| Ok((monitor_state_from_row(row)?, ongoing::outage_from_row(row, now)?));
     tx.fetch_as(sql, params![organisation_id, monitor_ids], parse_row).await
 }
 
@@ -72,7 +73,9 @@ pub async fn load_verdicts(
 ) -> Result<BTreeMap<MonitorId, MonitorState>, StoreError> {
     let sql = select!(tx, "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter().map(|row| monitor_state_from_row(row).map(|state| (state.monitor_id, state))).collect()
+    rows.iter()
+        .map(|row| monitor_state_from_row(row).map(|state| (state.monitor_id, state)))
+        .collect()
 }
 
 /// Returns the sorted IDs of the given monitors whose stored verdict is `up`.

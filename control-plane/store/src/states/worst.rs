@@ -60,8 +60,10 @@ macro_rules! ranked {
 
 impl Ranking {
     pub async fn load(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Self, StoreError> {
-        const SELECT_PAUSED: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND NOT enabled";
-        let paused = tx.fetch_as(SELECT_PAUSED, params![organisation_id], |row| row.get("id")).await?;
+        const SELECT_PAUSED: &str =
+            "SELECT id FROM monitors WHERE organisation_id = $1 AND NOT enabled";
+        let paused =
+            tx.fetch_as(SELECT_PAUSED, params![organisation_id], |row| row.get("id")).await?;
         let lagging = LaggingMonitors::load(tx, organisation_id, None).await?.monitor_ids();
         Ok(Self { organisation_id, paused, lagging })
     }

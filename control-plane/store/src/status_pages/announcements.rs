@@ -4,7 +4,7 @@
 
 use super::{StoredPage, page_with_organisation_from_row};
 use crate::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
-use crate::{Row, StoreError, Tx, Value, to_json_column, limits, params};
+use crate::{Row, StoreError, Tx, Value, limits, params, to_json_column};
 use hyperverge_control_core::ids::{OrganisationId, StatusPostId};
 use hyperverge_control_core::status_page::PageKey;
 use hyperverge_control_core::status_page::announcement::Occurrence;
@@ -28,7 +28,8 @@ pub async fn list_recurring_windows(
 ) -> Result<Vec<StoredSuppression>, StoreError> {
     const SQL: &str = "SELECT * FROM suppressions
         WHERE organisation_id = $1 AND repeats IS NOT NULL AND ends_at > $2 ORDER BY id LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation, now, limits::MAX_MAINTENANCE_WINDOWS]).await?;
+    let rows =
+        tx.fetch_all(SQL, params![organisation, now, limits::MAX_MAINTENANCE_WINDOWS]).await?;
     rows.iter().map(MAINTENANCE_WINDOWS.read).collect()
 }
 
@@ -40,7 +41,11 @@ pub async fn list_for_page(tx: &mut Tx, page: PageKey) -> Result<Vec<Occurrence>
         let time = row.get("starts_at")?..row.get("ends_at")?;
         Ok(Occurrence { time, title: row.get("title")?, components: row.json("parts")? })
     };
-    tx.fetch_all(SQL, params![page.organisation_id, page.page_id]).await?.iter().map(parse_row).collect()
+    tx.fetch_all(SQL, params![page.organisation_id, page.page_id])
+        .await?
+        .iter()
+        .map(parse_row)
+        .collect()
 }
 
 /// Records that a maintenance occurrence is announced by the given post.
@@ -55,7 +60,11 @@ pub async fn insert(
             title, parts, post_id)
         VALUES ($1, $2, $3, $4, $5, $6, $7)";
     let mut values = key_params(page, &occurrence.time);
-    values.extend(params![&occurrence.title, to_json_column("parts", &occurrence.components)?, post_id]);
+    values.extend(params![
+        &occurrence.title,
+        to_json_column("parts", &occurrence.components)?,
+        post_id
+    ]);
     tx.execute(SQL, values).await.map(drop)
 }
 

@@ -12,7 +12,11 @@ pub(super) async fn find_page(
     const SQL: &str = "SELECT p.* FROM former_page_names f
         JOIN status_pages p ON p.organisation_id = f.organisation_id AND p.id = f.page_id
         WHERE f.name = $1";
-    tx.fetch_optional(SQL, params![name]).await?.as_ref().map(page_with_organisation_from_row).transpose()
+    tx.fetch_optional(SQL, params![name])
+        .await?
+        .as_ref()
+        .map(page_with_organisation_from_row)
+        .transpose()
 }
 
 /// Removes the redirect for a name that is now used by a page.
@@ -29,13 +33,17 @@ pub async fn add_redirect(
 ) -> Result<(), StoreError> {
     const INSERT: &str = "INSERT INTO former_page_names (organisation_id, name, page_id, revision)
         VALUES ($1, $2, $3, $4)";
-    const DELETE_OLDEST: &str = "DELETE FROM former_page_names WHERE organisation_id = $1 AND page_id = $2
+    const DELETE_OLDEST: &str =
+        "DELETE FROM former_page_names WHERE organisation_id = $1 AND page_id = $2
         AND name NOT IN (SELECT name FROM former_page_names
             WHERE organisation_id = $1 AND page_id = $2 ORDER BY revision DESC LIMIT $3)";
 
     // Remove any existing redirect first, because an older release may have assigned this name
     // without clearing it.
     remove_redirect(tx, &old_page.page.name).await?;
-    tx.execute(INSERT, params![organisation, &old_page.page.name, old_page.id, old_page.revision]).await?;
-    tx.execute(DELETE_OLDEST, params![organisation, old_page.id, limits::MAX_PAGE_REDIRECTS]).await.map(drop)
+    tx.execute(INSERT, params![organisation, &old_page.page.name, old_page.id, old_page.revision])
+        .await?;
+    tx.execute(DELETE_OLDEST, params![organisation, old_page.id, limits::MAX_PAGE_REDIRECTS])
+        .await
+        .map(drop)
 }

@@ -161,10 +161,13 @@ pub async fn rename_parts(
     for row in &tx.fetch_all(sql, params![organisation_id, page_id]).await? {
         let id: StatusPostId = row.get("id")?;
         let old_parts: Vec<String> = row.json("parts")?;
-        let parts: Vec<&str> =
-            old_parts.iter().map(|name| renames.get(name.as_str()).copied().unwrap_or(name)).collect();
+        let parts: Vec<&str> = old_parts
+            .iter()
+            .map(|name| renames.get(name.as_str()).copied().unwrap_or(name))
+            .collect();
         if parts != old_parts {
-            tx.execute(UPDATE, params![organisation_id, id, to_json_column("parts", &parts)?]).await?;
+            tx.execute(UPDATE, params![organisation_id, id, to_json_column("parts", &parts)?])
+                .await?;
         }
     }
     Ok(())
@@ -284,7 +287,10 @@ impl Record for StoredPage {
             page.host.clone(),
             to_json_column("networks", &page.networks)?,
             to_json_column("appearance", &page.appearance)?,
-            page.password.as_ref().map(|password| to_json_column("password", password)).transpose()?,
+            page.password
+                .as_ref()
+                .map(|password| to_json_column("password", password))
+                .transpose()?,
             page.published && page.password.is_some(),
             to_json_column("response_times", &page.response_times)?,
             page.maintenance.as_str()

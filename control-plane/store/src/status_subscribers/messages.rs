@@ -58,7 +58,11 @@ pub async fn enqueue_update(
 }
 
 /// Returns the pages with due messages in `queue`, most overdue first.
-pub async fn list_due_pages(tx: &mut Tx, queue: Queue, now: Timestamp) -> Result<Vec<PageKey>, StoreError> {
+pub async fn list_due_pages(
+    tx: &mut Tx,
+    queue: Queue,
+    now: Timestamp,
+) -> Result<Vec<PageKey>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id FROM (
             SELECT p.organisation_id, p.id, (SELECT MIN(l.next_at) FROM status_letters l
                 WHERE l.page_id = p.id AND l.kind = $1 AND l.is_failing = $2) AS next_at
@@ -100,7 +104,8 @@ pub async fn claim(
     limit: i64,
 ) -> Result<Vec<QueuedUpdate>, StoreError> {
     let sql = tx.for_update(claim_sql!(""), claim_sql!(" FOR UPDATE OF l SKIP LOCKED"));
-    let values = params![now, lease_until, limit, page.page_id, queue.kind.as_str(), queue.is_failing];
+    let values =
+        params![now, lease_until, limit, page.page_id, queue.kind.as_str(), queue.is_failing];
     let claimed = tx.fetch_all(sql, values).await?;
 
     let ids: Vec<SubscriberId> =

@@ -3,7 +3,9 @@
 
 mod messages;
 
-pub use messages::{QueuedUpdate, Queue, claim, list_due_pages, set_failing, finish_attempt, enqueue_update};
+pub use messages::{
+    Queue, QueuedUpdate, claim, enqueue_update, finish_attempt, list_due_pages, set_failing,
+};
 
 use super::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
@@ -58,7 +60,15 @@ pub async fn reencrypt_all(
             cursor = (row.get("organisation_id")?, row.get("id")?);
             match read_address(row) {
                 Some(address) => {
-                    changed += tx.execute(UPDATE, encrypted_address_params(new_keys, &subscriber_with_address(row, address)?)).await?;
+                    changed += tx
+                        .execute(
+                            UPDATE,
+                            encrypted_address_params(
+                                new_keys,
+                                &subscriber_with_address(row, address)?,
+                            ),
+                        )
+                        .await?;
                 }
                 None => skipped.push(cursor),
             }
@@ -124,7 +134,12 @@ fn encrypted_address_params(keys: &Keys, subscriber: &Subscriber) -> Vec<Value> 
     let Subscriber { organisation_id, id, page_id, address, .. } = subscriber;
     let hash = keys.keyed_hash(format!("subscribers/{page_id}").as_bytes(), address.as_bytes());
     let context = address_encryption_context(*organisation_id, *id);
-    params![organisation_id, id, hex::encode(hash), keys.encrypt(context.as_bytes(), address.as_bytes())]
+    params![
+        organisation_id,
+        id,
+        hex::encode(hash),
+        keys.encrypt(context.as_bytes(), address.as_bytes())
+    ]
 }
 
 /// Returns the encryption context that binds an encrypted address to its subscriber.

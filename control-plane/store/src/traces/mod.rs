@@ -4,8 +4,10 @@
 mod orders;
 mod sources;
 
-pub use orders::{UnsignedTrace, record_result, list_open_orders, store_envelope, list_unsigned};
-pub use sources::{FailingMonitor, TraceSource, list_failing_monitors, open_incidents, load_sources};
+pub use orders::{UnsignedTrace, list_open_orders, list_unsigned, record_result, store_envelope};
+pub use sources::{
+    FailingMonitor, TraceSource, list_failing_monitors, load_sources, open_incidents,
+};
 
 use super::{Row, StoreError, Tx};
 use crate::limits::{TRACE_QUEUE_TIMEOUT, TRACE_REUSE_WINDOW};
@@ -40,7 +42,9 @@ impl Trace {
             address: source.address.clone(),
             asked_at: now,
             answered_at: source.unavailable_reason().map(|_| now),
-            path: source.unavailable_reason().map_or_else(NetworkPath::pending, NetworkPath::not_traced),
+            path: source
+                .unavailable_reason()
+                .map_or_else(NetworkPath::pending, NetworkPath::not_traced),
         }
     }
 }
@@ -154,7 +158,9 @@ pub fn all_finished(traces: &[Trace]) -> bool {
 fn trace_from_row(row: &Row, now: Timestamp) -> Result<Trace, StoreError> {
     let is_signed = row.get::<Option<Vec<u8>>>("envelope")?.is_some();
     let path = match row.get::<Option<Vec<u8>>>("answer")? {
-        Some(bytes) => NetworkPath::from_wire(&TraceAnswer::decode(bytes.as_slice()).unwrap_or_default()),
+        Some(bytes) => {
+            NetworkPath::from_wire(&TraceAnswer::decode(bytes.as_slice()).unwrap_or_default())
+        }
         None if row.get::<Timestamp>("expires_at")? > now => NetworkPath::pending(),
         None if is_signed => NetworkPath::not_traced("the agent did not answer in time"),
         None => NetworkPath::not_traced("its turn did not come in time"),

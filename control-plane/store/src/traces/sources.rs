@@ -38,7 +38,9 @@ impl TraceSource {
     pub fn unavailable_reason(&self) -> Option<&'static str> {
         match self {
             Self { is_online: false, .. } => Some("the agent is offline"),
-            Self { supports_tracing: false, .. } => Some("the agent is too old for traces: upgrade it"),
+            Self { supports_tracing: false, .. } => {
+                Some("the agent is too old for traces: upgrade it")
+            }
             Self { address: None, .. } => Some("the newest check tried no address"),
             _ => None,
         }
@@ -46,7 +48,10 @@ impl TraceSource {
 }
 
 /// Returns the monitors with connection failures, across all organisations.
-pub async fn list_failing_monitors(tx: &mut Tx, limit: i64) -> Result<Vec<FailingMonitor>, StoreError> {
+pub async fn list_failing_monitors(
+    tx: &mut Tx,
+    limit: i64,
+) -> Result<Vec<FailingMonitor>, StoreError> {
     let sql = crate::among!(tx, "SELECT organisation_id, monitor_id, COUNT(*) AS regions,
             MAX(since) AS since
         FROM region_states WHERE failures > 0 AND state = 'down' AND reason ", texts "$1",
@@ -78,7 +83,9 @@ pub async fn load_sources(
             address: check.address.filter(|address| address.parse::<SocketAddr>().is_ok()),
             is_failing: is_connect_failure(check.reason.as_deref()),
             is_online: agent.is_some_and(|agent| agent.is_online()),
-            supports_tracing: capabilities.into_iter().any(|capability| capability == TRACE_CAPABILITY),
+            supports_tracing: capabilities
+                .into_iter()
+                .any(|capability| capability == TRACE_CAPABILITY),
         });
     }
     Ok(by_monitor)

@@ -34,7 +34,8 @@ pub struct Checksum {
 impl Checksum {
     pub(super) fn add(&mut self, row: &[u8]) {
         let hash = Sha256::digest(row);
-        self.sum = self.sum.wrapping_add(u128::from_be_bytes(std::array::from_fn(|index| hash[index])));
+        self.sum =
+            self.sum.wrapping_add(u128::from_be_bytes(std::array::from_fn(|index| hash[index])));
         self.rows += 1;
     }
 }

@@ -16,7 +16,8 @@ pub struct TableSchema {
 impl TableSchema {
     /// Returns the comma-separated, quoted column names, each preceded by `prefix`.
     pub(super) fn column_list(&self, prefix: &str) -> String {
-        let names = self.columns.iter().map(|(name, ..)| format!("{prefix}{}", quote_identifier(name)));
+        let names =
+            self.columns.iter().map(|(name, ..)| format!("{prefix}{}", quote_identifier(name)));
         names.collect::<Vec<_>>().join(", ")
     }
 
@@ -25,7 +26,11 @@ impl TableSchema {
     /// Columns are qualified with a table alias, because SQLite would otherwise treat a missing
     /// column as a string literal.
     pub(super) fn select_all_sql(&self) -> AssertSqlSafe<String> {
-        AssertSqlSafe(format!("SELECT {} FROM {} t", self.column_list("t."), quote_identifier(&self.name)))
+        AssertSqlSafe(format!(
+            "SELECT {} FROM {} t",
+            self.column_list("t."),
+            quote_identifier(&self.name)
+        ))
     }
 }
 

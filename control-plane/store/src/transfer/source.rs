@@ -52,6 +52,8 @@ impl Source {
         &mut self,
         table: &TableSchema,
     ) -> impl Stream<Item = sqlx::Result<Vec<u8>>> + Unpin {
-        sqlx::query(table.select_all_sql()).fetch(&mut self.0).map(|row| rows::encode_sqlite_row(table, &row?))
+        sqlx::query(table.select_all_sql())
+            .fetch(&mut self.0)
+            .map(|row| rows::encode_sqlite_row(table, &row?))
     }
 }

@@ -24,7 +24,8 @@ impl Target {
     pub async fn connect(urls: &str) -> Result<Self, StoreError> {
         let servers = postgres_urls::parse_servers(urls).map_err(StoreError::Open)?;
         let options = writable_postgres(&servers).await;
-        let options = options.map_err(|message| StoreError::NoWritableServer(message.to_string()))?;
+        let options =
+            options.map_err(|message| StoreError::NoWritableServer(message.to_string()))?;
         let mut conn = options.connect().await?;
         sqlx::raw_sql("SET statement_timeout = 0").execute(&mut conn).await?;
         Ok(Self { options, conn })

@@ -3,7 +3,7 @@
 mod orders;
 pub mod previews;
 
-pub use orders::{UnsignedTrial, list_open_orders, store_envelope, list_unsigned};
+pub use orders::{UnsignedTrial, list_open_orders, list_unsigned, store_envelope};
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};
@@ -102,7 +102,13 @@ pub async fn enqueue(
 
     let (test_id, wait_ms) = trial.test.unzip();
     for (region, agent_id) in agents {
-        let encrypted = encrypt_order(keys, trial.organisation_id, trial.id, agent_id, trial.spec_json.as_bytes());
+        let encrypted = encrypt_order(
+            keys,
+            trial.organisation_id,
+            trial.id,
+            agent_id,
+            trial.spec_json.as_bytes(),
+        );
         let values = params![
             trial.organisation_id,
             trial.id,

@@ -42,7 +42,9 @@ pub async fn list_unsigned(
         WHERE t.is_signed = 0 AND (q.place <= $3 OR t.test_id IS NULL AND q.place <= $4)
         ORDER BY q.place LIMIT $2";
 
-    let rows = tx.fetch_all(SQL, params![now, limit, MAX_AGENT_AUTOMATED_TRIALS, MAX_AGENT_TRIALS]).await?;
+    let rows = tx
+        .fetch_all(SQL, params![now, limit, MAX_AGENT_AUTOMATED_TRIALS, MAX_AGENT_TRIALS])
+        .await?;
     rows.iter()
         .map(|row| {
             let organisation_id: OrganisationId = row.get("organisation_id")?;
@@ -78,7 +80,8 @@ pub async fn store_envelope(
         WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND is_signed = 0";
     let UnsignedTrial { organisation_id, id, agent_id, expires_at, .. } = trial;
     let encrypted = encrypt_order(keys, *organisation_id, *id, agent_id, envelope);
-    Ok(tx.execute(SQL, params![*organisation_id, *id, agent_id, encrypted, *expires_at]).await? == 1)
+    Ok(tx.execute(SQL, params![*organisation_id, *id, agent_id, encrypted, *expires_at]).await?
+        == 1)
 }
 
 /// Returns the signed orders that the given agents have not yet completed.
@@ -96,7 +99,8 @@ pub async fn list_open_orders(
             let id: TrialId = row.get("id")?;
             let agent_id: String = row.get("agent_id")?;
             let encrypted: Vec<u8> = row.get("sealed_order")?;
-            let envelope = decrypt_order(keys, row.get("organisation_id")?, id, &agent_id, &encrypted)?;
+            let envelope =
+                decrypt_order(keys, row.get("organisation_id")?, id, &agent_id, &encrypted)?;
             Ok(OpenOrder { kind: OrderKind::Trial, agent_id, id: id.as_uuid(), envelope })
         })
         .collect()

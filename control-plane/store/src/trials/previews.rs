@@ -20,7 +20,8 @@ pub async fn save(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE trials SET sealed_preview = $4
         WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND wants_preview = 1";
-    let encrypted = keys.encrypt(encryption_context(organisation, id, agent).as_bytes(), &preview.encode_to_vec());
+    let encrypted = keys
+        .encrypt(encryption_context(organisation, id, agent).as_bytes(), &preview.encode_to_vec());
     tx.execute(SQL, params![organisation, id, agent, encrypted]).await.map(drop)
 }
 
@@ -38,7 +39,8 @@ pub async fn get(
         return Ok(None);
     };
     let encrypted: Vec<u8> = row.get("sealed_preview")?;
-    let plaintext = keys.decrypt(encryption_context(organisation, id, agent).as_bytes(), &encrypted).ok();
+    let plaintext =
+        keys.decrypt(encryption_context(organisation, id, agent).as_bytes(), &encrypted).ok();
     Ok(plaintext.and_then(|bytes| Preview::decode(bytes.as_slice()).ok()))
 }
 

@@ -6,7 +6,7 @@ use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::StoreError;
-use hyperverge_control_store::agents::{self, AgentState, Batch, AgentHello, NewAgent};
+use hyperverge_control_store::agents::{self, AgentHello, AgentState, Batch, NewAgent};
 use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
@@ -24,7 +24,10 @@ async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
             host_name: "other",
             version: "0.1.0",
         };
-        assert!(matches!(agents::enroll(&mut tx, &duplicate, at(5)).await, Err(StoreError::Conflict)));
+        assert!(matches!(
+            agents::enroll(&mut tx, &duplicate, at(5)).await,
+            Err(StoreError::Conflict)
+        ));
         drop(tx);
 
         let mut tx = store.begin().await.unwrap();
@@ -44,8 +47,19 @@ async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
             );
         }
 
-        assert!(!store_report(&mut tx, (id, old_session), Some(TimeDelta::ZERO), None, at(200)).await);
-        assert!(store_report(&mut tx, (id, new_session), Some(TimeDelta::from_millis(7)), None, at(300)).await);
+        assert!(
+            !store_report(&mut tx, (id, old_session), Some(TimeDelta::ZERO), None, at(200)).await
+        );
+        assert!(
+            store_report(
+                &mut tx,
+                (id, new_session),
+                Some(TimeDelta::from_millis(7)),
+                None,
+                at(300)
+            )
+            .await
+        );
         assert!(!store_report(&mut tx, (id, old_session), None, Some(1), at(400)).await);
         assert!(store_report(&mut tx, (id, new_session), None, Some(9), at(400)).await);
 
@@ -91,7 +105,9 @@ async fn blocked_agents_are_listed_and_revocation_is_permanent() {
         );
 
         let session_id = new_id();
-        assert!(!store_report(&mut tx, (revoked, session_id), Some(TimeDelta::ZERO), None, at(1)).await);
+        assert!(
+            !store_report(&mut tx, (revoked, session_id), Some(TimeDelta::ZERO), None, at(1)).await
+        );
         let agent = agents::find(&mut tx, revoked).await.unwrap().unwrap();
         assert_eq!(agent.state_reason.as_deref(), Some("why"));
     })

@@ -1,7 +1,7 @@
 //! Tests for assignments and assignment sets.
 
 use crate::at;
-use crate::fleet::{insert_region, create_test_fleet};
+use crate::fleet::{create_test_fleet, insert_region};
 use crate::keys::random_keys;
 use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::ids::{MonitorId, RegionId};
@@ -70,8 +70,11 @@ async fn region_allows_one_current_assignment_and_keeps_history() {
         assignments::assign(&mut tx, organisation, std::slice::from_ref(&second)).await.unwrap();
 
         let ids = vec![monitor, new_id()];
-        let by_agent = assignments::load_by_agent(&mut tx, organisation, region, ids.clone()).await.unwrap();
-        let slot_ranges = by_agent[agent].iter().map(|entry| (entry.assigned.first_slot, entry.assigned.last_slot));
+        let by_agent =
+            assignments::load_by_agent(&mut tx, organisation, region, ids.clone()).await.unwrap();
+        let slot_ranges = by_agent[agent]
+            .iter()
+            .map(|entry| (entry.assigned.first_slot, entry.assigned.last_slot));
         assert_eq!(slot_ranges.collect::<Vec<_>>(), [(first.first_slot, Some(19))]);
         let current = assignments::list_current(&mut tx, organisation, ids).await.unwrap();
         assert_eq!(current, [second]);
@@ -93,13 +96,19 @@ async fn unstarted_assignment_can_return_to_original_agent() {
             assignments::unassign(&mut tx, organisation, &[(monitor, region, 999)], at(50))
                 .await
                 .unwrap();
-            let reassigned = Assignment { agent_id: assignee.to_owned(), ..future_assignment.clone() };
-            assignments::assign(&mut tx, organisation, std::slice::from_ref(&reassigned)).await.unwrap();
+            let reassigned =
+                Assignment { agent_id: assignee.to_owned(), ..future_assignment.clone() };
+            assignments::assign(&mut tx, organisation, std::slice::from_ref(&reassigned))
+                .await
+                .unwrap();
         }
 
-        let current = assignments::list_current(&mut tx, organisation, vec![monitor]).await.unwrap();
+        let current =
+            assignments::list_current(&mut tx, organisation, vec![monitor]).await.unwrap();
         assert_eq!(current, std::slice::from_ref(&future_assignment));
-        let duplicate = assignments::assign(&mut tx, organisation, std::slice::from_ref(&future_assignment)).await;
+        let duplicate =
+            assignments::assign(&mut tx, organisation, std::slice::from_ref(&future_assignment))
+                .await;
         assert!(matches!(duplicate, Err(StoreError::Conflict)), "{duplicate:?}");
     })
     .await;
@@ -126,16 +135,22 @@ async fn assignment_set_is_replaced_only_by_newer_version() {
 
         let keys = random_keys();
         let large = make_set(5, &[b"one", b"two", b"three"]);
-        assert!(assignments::replace_set(&mut tx, &keys, organisation, agent, &large).await.unwrap());
+        assert!(
+            assignments::replace_set(&mut tx, &keys, organisation, agent, &large).await.unwrap()
+        );
         assert_eq!(
             assignments::load_set_if_newer(&mut tx, &keys, organisation, agent, 0).await.unwrap(),
             Some(large)
         );
 
         let small = make_set(6, &[b"four"]);
-        assert!(assignments::replace_set(&mut tx, &keys, organisation, agent, &small).await.unwrap());
         assert!(
-            !assignments::replace_set(&mut tx, &keys, organisation, agent, &make_set(6, &[])).await.unwrap()
+            assignments::replace_set(&mut tx, &keys, organisation, agent, &small).await.unwrap()
+        );
+        assert!(
+            !assignments::replace_set(&mut tx, &keys, organisation, agent, &make_set(6, &[]))
+                .await
+                .unwrap()
         );
         assert_eq!(
             assignments::load_set_if_newer(&mut tx, &keys, organisation, agent, 6).await.unwrap(),

@@ -35,7 +35,8 @@ const INSERT_AUDIT_ENTRY: &str =
 const INSERT_HEARTBEAT: &str =
     "INSERT INTO heartbeats (organisation_id, monitor_id, key_hash, watched_since, look_at)
     VALUES ($1, $2, $3, 1, 1)";
-const INSERT_JOB_LOG: &str = "INSERT INTO heartbeat_reports VALUES ($1, $2, $2, 1, 'log', NULL, $3)";
+const INSERT_JOB_LOG: &str =
+    "INSERT INTO heartbeat_reports VALUES ($1, $2, $2, 1, 'log', NULL, $3)";
 const INSERT_PAGE: &str = "INSERT INTO status_pages (organisation_id, id, name, title, published, parts, revision, created_at, updated_at)
     VALUES ($1, $2, $3, '', TRUE, '[]', 1, 1, 1)";
 const INSERT_SUBSCRIBER: &str =
@@ -62,7 +63,13 @@ fn flow_spec() -> MonitorSpec {
 }
 
 /// Inserts a plain text secret into every affected table, and returns the flow monitor's series ID.
-async fn insert_plaintext_secrets(tx: &mut Tx, keys: &Keys, fleet: &TestFleet, id: MonitorId, message: &str) -> i64 {
+async fn insert_plaintext_secrets(
+    tx: &mut Tx,
+    keys: &Keys,
+    fleet: &TestFleet,
+    id: MonitorId,
+    message: &str,
+) -> i64 {
     let organisation_id = fleet.organisation_id;
     let region_id = fleet.regions[0];
     monitors::insert(tx, keys, organisation_id, id, &flow_spec(), at(1)).await.unwrap();
@@ -146,16 +153,23 @@ async fn upgrade_removes_plaintext_and_keeps_secrets_usable() {
         let sql = "SELECT revision FROM monitor_revisions WHERE sealed_spec IS NOT NULL";
         let encrypted_revisions = tx.fetch_all(sql, params![]).await.unwrap();
         assert_eq!(
-            encrypted_revisions.iter().map(|row| row.get("revision").unwrap()).collect::<Vec<i64>>(),
+            encrypted_revisions
+                .iter()
+                .map(|row| row.get("revision").unwrap())
+                .collect::<Vec<i64>>(),
             [2]
         );
 
-        assert_eq!(heartbeats::find_by_key(&mut tx, PING_KEY).await.unwrap(), Some((organisation, id)));
+        assert_eq!(
+            heartbeats::find_by_key(&mut tx, PING_KEY).await.unwrap(),
+            Some((organisation, id))
+        );
         assert_eq!(
             heartbeats::load_key(&mut tx, &keys, (organisation, id)).await.unwrap().unwrap(),
             PING_KEY
         );
-        let subscribers = status_subscribers::list_page(&mut tx, &keys, organisation, None, 9).await;
+        let subscribers =
+            status_subscribers::list_page(&mut tx, &keys, organisation, None, 9).await;
         assert_eq!(subscribers.unwrap()[0].0.address, WEBHOOK_URL);
     })
     .await;
@@ -163,13 +177,15 @@ async fn upgrade_removes_plaintext_and_keeps_secrets_usable() {
 
 #[tokio::test]
 async fn background_redaction_removes_secrets_from_responses() {
-    const SCHEDULE_REDACTION: &str = "INSERT INTO upkeep (name, position) VALUES ('redact_answers', 0)";
+    const SCHEDULE_REDACTION: &str =
+        "INSERT INTO upkeep (name, position) VALUES ('redact_answers', 0)";
     on_both_databases(async |store| {
         let keys = random_keys();
         let fleet = create_test_fleet(&store, 1).await;
         let mut tx = store.begin().await.unwrap();
         let message = r#"`a` is false: response.headers["set-cookie"] is "sid=pl4nted""#;
-        let series = insert_plaintext_secrets(&mut tx, &keys, &fleet, clock::new_id(), message).await;
+        let series =
+            insert_plaintext_secrets(&mut tx, &keys, &fleet, clock::new_id(), message).await;
         tx.execute(SCHEDULE_REDACTION, params![]).await.unwrap();
         while let Some(step) = sealing::RedactionStep::read(&mut tx).await.unwrap() {
             step.write(&mut tx).await.unwrap();
@@ -180,9 +196,10 @@ async fn background_redaction_removes_secrets_from_responses() {
         assert_eq!(count_exposed_secrets(&mut tx, series).await, (13, 7));
         let day = segments::get(&mut tx, series, 0).await.unwrap().unwrap();
         let row = tx.fetch_optional("SELECT sample FROM checks", params![]).await.unwrap().unwrap();
-        for sample in
-            [day.expand_check(&day.checks()[0], MonitorId::nil()).row.sample, row.get("sample").unwrap()]
-        {
+        for sample in [
+            day.expand_check(&day.checks()[0], MonitorId::nil()).row.sample,
+            row.get("sample").unwrap(),
+        ] {
             assert_eq!(sample.unwrap(), br#"{"token":"***"}"#);
         }
     })

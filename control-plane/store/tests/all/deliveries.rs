@@ -4,12 +4,14 @@ use crate::at;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::{
-    DeliveryUpdate, ChannelConfig, DeliveryState, NextStep, Notice, NoticeKind, NoticeSubject,
+    ChannelConfig, DeliveryState, DeliveryUpdate, NextStep, Notice, NoticeKind, NoticeSubject,
     WebhookConfig,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::channels::{self, Channel};
-use hyperverge_control_store::deliveries::{self, ClaimRequest, ClaimedDelivery, Delivery, NewDelivery};
+use hyperverge_control_store::deliveries::{
+    self, ClaimRequest, ClaimedDelivery, Delivery, NewDelivery,
+};
 use hyperverge_control_store::{Store, StoreError, params};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use std::collections::BTreeSet;
@@ -127,7 +129,11 @@ impl TestOutbox {
         self.try_claim(now, limit).await.unwrap()
     }
 
-    async fn try_claim(&self, now: Timestamp, limit: i64) -> Result<Vec<ClaimedDelivery>, StoreError> {
+    async fn try_claim(
+        &self,
+        now: Timestamp,
+        limit: i64,
+    ) -> Result<Vec<ClaimedDelivery>, StoreError> {
         let mut tx = self.store.begin().await?;
         let claim = ClaimRequest {
             organisation_id: self.organisation,
@@ -149,7 +155,12 @@ impl TestOutbox {
         claimed.pop()
     }
 
-    async fn finish(&self, claimed: &ClaimedDelivery, outcome: &DeliveryUpdate, now: Timestamp) -> bool {
+    async fn finish(
+        &self,
+        claimed: &ClaimedDelivery,
+        outcome: &DeliveryUpdate,
+        now: Timestamp,
+    ) -> bool {
         let mut tx = self.store.begin().await.unwrap();
         let recorded = deliveries::finish_attempt(&mut tx, claimed, outcome, now).await.unwrap();
         tx.commit().await.unwrap();
@@ -170,7 +181,10 @@ async fn expired_lease_is_reclaimed_and_old_holder_fenced() {
         assert!(outbox.claim_one(at(99)).await.is_none(), "not due yet");
 
         let first = outbox.claim_one(at(100)).await.unwrap();
-        assert_eq!((first.delivery.id, first.delivery.attempts, first.prior_outcome_unknown), (id, 1, false));
+        assert_eq!(
+            (first.delivery.id, first.delivery.attempts, first.prior_outcome_unknown),
+            (id, 1, false)
+        );
         assert!(outbox.get(id).await.outcome_unknown, "marked before anything is sent");
         assert!(outbox.claim_one(at(100) + LEASE - TimeDelta::MILLISECOND).await.is_none());
 
@@ -181,10 +195,7 @@ async fn expired_lease_is_reclaimed_and_old_holder_fenced() {
         assert_eq!(outbox.get(id).await.state, DeliveryState::Pending);
         assert!(outbox.finish(&second, &successful_attempt(), at(70_001)).await);
         let stored = outbox.get(id).await;
-        assert_eq!(
-            (stored.state, stored.settled_at),
-            (DeliveryState::Delivered, Some(at(70_001)))
-        );
+        assert_eq!((stored.state, stored.settled_at), (DeliveryState::Delivered, Some(at(70_001))));
         assert!(outbox.claim_one(at(i64::MAX / 2)).await.is_none());
     })
     .await;
@@ -241,7 +252,10 @@ async fn unconfirmed_delivery_is_retried_before_recovery_notification() {
         let incident = clock::new_id();
         let opened = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
         let first = outbox.claim_one(at(100)).await.unwrap();
-        let unknown_outcome = DeliveryUpdate { outcome_unknown: true, ..failed_attempt(NextStep::RetryAt(at(5_000))) };
+        let unknown_outcome = DeliveryUpdate {
+            outcome_unknown: true,
+            ..failed_attempt(NextStep::RetryAt(at(5_000)))
+        };
         outbox.finish(&first, &unknown_outcome, at(200)).await;
         let resolved = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(300)).await;
 
@@ -254,7 +268,8 @@ async fn unconfirmed_delivery_is_retried_before_recovery_notification() {
         assert!(!recovery.delivery.notice.opening_included);
 
         let mut tx = outbox.store.read().await.unwrap();
-        let opening = deliveries::find_opening_notification(&mut tx, &recovery.delivery).await.unwrap();
+        let opening =
+            deliveries::find_opening_notification(&mut tx, &recovery.delivery).await.unwrap();
         assert_eq!(opening.map(|opening| opening.id), Some(opened));
     })
     .await;
@@ -343,9 +358,10 @@ async fn dead_lettering_channel_skips_in_flight_deliveries() {
         let mut tx = outbox.store.begin().await.unwrap();
         let organisation = outbox.organisation;
         let channel = outbox.channel;
-        let failed_count = deliveries::fail_pending_for_channel(&mut tx, organisation, channel, "gone", at(200))
-            .await
-            .unwrap();
+        let failed_count =
+            deliveries::fail_pending_for_channel(&mut tx, organisation, channel, "gone", at(200))
+                .await
+                .unwrap();
         tx.commit().await.unwrap();
         assert_eq!(failed_count, 1);
         assert_eq!(outbox.get(pending).await.state, DeliveryState::Dead);
@@ -400,7 +416,8 @@ async fn channels_support_name_lookup_and_optimistic_updates() {
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
-        let names = |list: &[Channel]| list.iter().map(|entry| entry.name.clone()).collect::<Vec<_>>();
+        let names =
+            |list: &[Channel]| list.iter().map(|entry| entry.name.clone()).collect::<Vec<_>>();
         let requested = ["two".to_owned(), "nobody".to_owned()];
         let found = channels::find_by_names(&mut tx, organisation, &requested).await.unwrap();
         assert_eq!(names(&found), ["two"]);

@@ -26,7 +26,11 @@ fn group(lead: IncidentId, newest_started_at: Timestamp) -> StoredGroup {
 }
 
 /// Inserts an open monitor incident, optionally in a group, and returns its ID.
-async fn insert_incident(tx: &mut Tx, organisation: OrganisationId, group: Option<GroupId>) -> IncidentId {
+async fn insert_incident(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    group: Option<GroupId>,
+) -> IncidentId {
     let id: IncidentId = clock::new_id();
     let monitor: MonitorId = clock::new_id();
     let sql = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name,
@@ -46,14 +50,23 @@ async fn group_with_same_lead_and_priority_is_reopened() {
         let lead = clock::new_id();
         let mut tx = store.begin().await.unwrap();
         let low_priority = StoredGroup { quiet: true, ..group(lead, at(1)) };
-        assert_eq!(groups::insert(&mut tx, organisation, &low_priority).await.unwrap(), low_priority.id);
+        assert_eq!(
+            groups::insert(&mut tx, organisation, &low_priority).await.unwrap(),
+            low_priority.id
+        );
         let high_priority = group(lead, at(2));
-        assert_eq!(groups::insert(&mut tx, organisation, &high_priority).await.unwrap(), high_priority.id);
+        assert_eq!(
+            groups::insert(&mut tx, organisation, &high_priority).await.unwrap(),
+            high_priority.id
+        );
 
         groups::close(&mut tx, organisation, vec![high_priority.id], at(200)).await.unwrap();
         let reopened =
             StoredGroup { newest_started_at: at(3), opened_at: at(300), ..group(lead, at(3)) };
-        assert_eq!(groups::insert(&mut tx, organisation, &reopened).await.unwrap(), high_priority.id);
+        assert_eq!(
+            groups::insert(&mut tx, organisation, &reopened).await.unwrap(),
+            high_priority.id
+        );
         let stored = groups::get(&mut tx, organisation, high_priority.id).await.unwrap().unwrap();
         assert_eq!(stored, StoredGroup { id: high_priority.id, ..reopened });
     })
@@ -76,25 +89,39 @@ async fn groups_are_listed_by_recency_and_closed_when_resolved() {
         assert_eq!(first[0].id, newer.id);
 
         let member = insert_incident(&mut tx, organisation, None).await;
-        groups::set_members(&mut tx, organisation, [(member, Some(older.id))].into()).await.unwrap();
+        groups::set_members(&mut tx, organisation, [(member, Some(older.id))].into())
+            .await
+            .unwrap();
         let announced = [(member, Announcement { at: at(1), finding: Finding::Down })].into();
         incidents::record_announcements(&mut tx, organisation, &announced).await.unwrap();
         let suppressed_member = insert_incident(&mut tx, organisation, Some(newer.id)).await;
         let unnotified_member = insert_incident(&mut tx, organisation, Some(unnotified.id)).await;
 
-        let group_ids = |list: Vec<StoredGroup>| list.iter().map(|entry| entry.id).collect::<Vec<_>>();
-        let closable = group_ids(groups::list_ready_to_close(&mut tx, organisation, 9).await.unwrap());
-        assert_eq!(closable, [newer.id], "who is only listed keeps no group that people were told of");
+        let group_ids =
+            |list: Vec<StoredGroup>| list.iter().map(|entry| entry.id).collect::<Vec<_>>();
+        let closable =
+            group_ids(groups::list_ready_to_close(&mut tx, organisation, 9).await.unwrap());
+        assert_eq!(
+            closable,
+            [newer.id],
+            "who is only listed keeps no group that people were told of"
+        );
 
         let latest = incidents::list_failing(&mut tx, organisation, at(0), 2).await.unwrap();
         let latest_ids: Vec<IncidentId> = latest.iter().map(|entry| entry.id).collect();
-        assert_eq!(latest_ids, [unnotified_member, suppressed_member], "the newest are not cut off");
+        assert_eq!(
+            latest_ids,
+            [unnotified_member, suppressed_member],
+            "the newest are not cut off"
+        );
         let loaded = incidents::get_many(&mut tx, organisation, vec![member]).await.unwrap();
         assert_eq!(loaded[0].id, member);
 
         // Closing deletes an empty group that never sent a notification, but keeps a group that
         // did.
-        groups::set_members(&mut tx, organisation, [(unnotified_member, None)].into()).await.unwrap();
+        groups::set_members(&mut tx, organisation, [(unnotified_member, None)].into())
+            .await
+            .unwrap();
         let to_close = vec![newer.id, unnotified.id];
         groups::close(&mut tx, organisation, to_close, at(400)).await.unwrap();
         let closed = groups::get(&mut tx, organisation, newer.id).await.unwrap().unwrap();

@@ -24,7 +24,8 @@ async fn claim_and_respond(store: Store, organisation: OrganisationId, body: Str
 async fn concurrent_requests_with_same_key_store_one_response() {
     on_both_databases(async |store| {
         let organisation = clock::new_id();
-        let requests = (0..6).map(|n| claim_and_respond(store.clone(), organisation, format!("body {n}")));
+        let requests =
+            (0..6).map(|n| claim_and_respond(store.clone(), organisation, format!("body {n}")));
         let outcomes = futures_util::future::join_all(requests).await;
         assert_eq!(outcomes.iter().filter(|claimed| **claimed).count(), 1);
         let index = outcomes.iter().position(|claimed| *claimed).unwrap();

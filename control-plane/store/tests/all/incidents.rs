@@ -2,7 +2,7 @@
 
 use crate::at;
 use crate::fleet::{TestFleet, create_test_fleet};
-use crate::monitor::{insert_assigned_monitor, advance_watermarks};
+use crate::monitor::{advance_watermarks, insert_assigned_monitor};
 use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::correlation::{RegionState, Scope, StateRow, Verdict};
 use hyperverge_control_core::ids::MonitorId;
@@ -91,7 +91,11 @@ async fn local_incident_escalates_to_global_then_resolves() {
     on_both_databases(async |store| {
         let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
-        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(51_000)).await.changed_verdicts, 1, "now up");
+        assert_eq!(
+            evaluate(&mut tx, &fleet, monitor, at(51_000)).await.changed_verdicts,
+            1,
+            "now up"
+        );
         assert_eq!(
             evaluate(&mut tx, &fleet, monitor, at(51_000)).await,
             EvaluationSummary::default()
@@ -114,8 +118,14 @@ async fn local_incident_escalates_to_global_then_resolves() {
         fail_region(&mut tx, &fleet, monitor, 2, at(47_000)).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(53_000)).await.intents, 1);
         let global = expect_single_incident(&mut tx, &fleet).await;
-        assert_eq!((global.id, global.verdict, global.scope), (local.id, Verdict::Down, Scope::Global));
-        assert_eq!((global.started_at, global.last_event, global.regions.len()), (at(45_000), 2, 3));
+        assert_eq!(
+            (global.id, global.verdict, global.scope),
+            (local.id, Verdict::Down, Scope::Global)
+        );
+        assert_eq!(
+            (global.started_at, global.last_event, global.regions.len()),
+            (at(45_000), 2, 3)
+        );
         assert_eq!(global.regions[1].since, Some(at(45_000)));
         let pending = pending_intents(&mut tx, &fleet).await;
         assert_eq!((pending[0].due_at, pending[0].quiet), (at(57_000), true));
@@ -134,14 +144,23 @@ async fn local_incident_escalates_to_global_then_resolves() {
                 .unwrap();
         assert!(acknowledged);
         assert!(
-            !incidents::acknowledge(&mut tx, organisation, global.id, user_id, at(1)).await.unwrap()
+            !incidents::acknowledge(&mut tx, organisation, global.id, user_id, at(1))
+                .await
+                .unwrap()
         );
 
         recover_all_regions(&mut tx, &fleet, monitor).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(55_000)).await.intents, 1);
         let resolved_incident = expect_single_incident(&mut tx, &fleet).await;
-        assert_eq!((resolved_incident.state, resolved_incident.resolved_at), (IncidentState::Resolved, Some(at(55_000))));
-        assert_eq!((resolved_incident.verdict, resolved_incident.scope), (Verdict::Down, Scope::Global), "its worst");
+        assert_eq!(
+            (resolved_incident.state, resolved_incident.resolved_at),
+            (IncidentState::Resolved, Some(at(55_000)))
+        );
+        assert_eq!(
+            (resolved_incident.verdict, resolved_incident.scope),
+            (Verdict::Down, Scope::Global),
+            "its worst"
+        );
         assert_eq!(resolved_incident.acknowledged_by, Some(user_id));
 
         let recorded = self::pending_intents(&mut tx, &fleet).await;
@@ -149,21 +168,27 @@ async fn local_incident_escalates_to_global_then_resolves() {
         let resolved = NoticeKind::Resolved;
         let opened = NoticeKind::Opened;
         assert_eq!(recorded, [(resolved, false), (opened, true), (opened, false)]);
-        let timeline = incidents::timeline(&mut tx, organisation, resolved_incident.id, 0, 9).await.unwrap();
-        let events: Vec<_> = timeline.iter().map(|event| (event.number, event.kind.as_str())).collect();
+        let timeline =
+            incidents::timeline(&mut tx, organisation, resolved_incident.id, 0, 9).await.unwrap();
+        let events: Vec<_> =
+            timeline.iter().map(|event| (event.number, event.kind.as_str())).collect();
         assert_eq!(events, [(1, "opened"), (2, "widened"), (3, "acknowledged"), (4, "resolved")]);
         assert_eq!(timeline[1].evidence["input"]["evaluation"]["down"], 3);
 
         fail_region(&mut tx, &fleet, monitor, 0, at(56_000)).await;
         evaluate(&mut tx, &fleet, monitor, at(57_000)).await;
         let open_filter = Filter { resolved: Some(false), ..Filter::default() };
-        let open = incidents::list_page(&mut tx, organisation, &open_filter, None, 9).await.unwrap();
+        let open =
+            incidents::list_page(&mut tx, organisation, &open_filter, None, 9).await.unwrap();
         assert_eq!(open.len(), 1);
         assert_ne!(open[0].id, resolved_incident.id, "the next time is another incident");
         let subject = (SubjectKind::Monitor, monitor.to_string());
-        let resolved_filter = Filter { subject: Some(subject), resolved: Some(true), ..Filter::default() };
+        let resolved_filter =
+            Filter { subject: Some(subject), resolved: Some(true), ..Filter::default() };
         let earlier =
-            incidents::list_page(&mut tx, organisation, &resolved_filter, Some(open[0].id), 9).await.unwrap();
+            incidents::list_page(&mut tx, organisation, &resolved_filter, Some(open[0].id), 9)
+                .await
+                .unwrap();
         assert_eq!(earlier[0].id, resolved_incident.id);
     })
     .await;
@@ -176,8 +201,14 @@ async fn deleting_monitor_resolves_incident_and_notifies() {
         let organisation = fleet.organisation_id;
         let mut spec = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap().spec;
         spec.name = "shop".into();
-        let disable =
-            evaluation::reset_monitor(&mut tx, organisation, monitor, &spec, ClosureReason::Disabled, at(51_000));
+        let disable = evaluation::reset_monitor(
+            &mut tx,
+            organisation,
+            monitor,
+            &spec,
+            ClosureReason::Disabled,
+            at(51_000),
+        );
         assert_eq!(disable.await.unwrap().intents, 0);
 
         for region in 0..3 {
@@ -186,13 +217,24 @@ async fn deleting_monitor_resolves_incident_and_notifies() {
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
         tx.execute("UPDATE incidents SET paged = TRUE", params![]).await.unwrap();
 
-        let delete =
-            evaluation::reset_monitor(&mut tx, organisation, monitor, &spec, ClosureReason::Deleted, at(53_000));
+        let delete = evaluation::reset_monitor(
+            &mut tx,
+            organisation,
+            monitor,
+            &spec,
+            ClosureReason::Deleted,
+            at(53_000),
+        );
         assert_eq!(delete.await.unwrap().intents, 1);
         let resolved = expect_single_incident(&mut tx, &fleet).await;
         assert_eq!(resolved.summary, "shop was deleted while its incident was open");
         assert_eq!(resolved.resolved_at, Some(at(53_000)));
-        assert!(states::load_region_states(&mut tx, organisation, vec![monitor]).await.unwrap().is_empty());
+        assert!(
+            states::load_region_states(&mut tx, organisation, vec![monitor])
+                .await
+                .unwrap()
+                .is_empty()
+        );
     })
     .await;
 }
@@ -211,7 +253,10 @@ async fn second_outage_of_open_incident_notifies_again() {
         let outcome = "queued for delivery".to_owned();
         let completed =
             [SettledIntent { incident_id, event_number: 1, outcome, settlement: Settlement::Sent }];
-        assert_eq!(intents::complete(&mut tx, organisation, &completed, at(52_500)).await.unwrap(), 1);
+        assert_eq!(
+            intents::complete(&mut tx, organisation, &completed, at(52_500)).await.unwrap(),
+            1
+        );
         let announced =
             [(incident_id, Announcement { at: at(52_500), finding: Finding::Down })].into();
         incidents::record_announcements(&mut tx, organisation, &announced).await.unwrap();
@@ -232,7 +277,11 @@ async fn second_outage_of_open_incident_notifies_again() {
         let pending = pending_intents(&mut tx, &fleet).await;
         assert_eq!(pending.len(), 2);
         assert_eq!(pending[0].kind, NoticeKind::Widened);
-        assert_eq!(expect_single_incident(&mut tx, &fleet).await.started_at, at(40_000), "people know it since then");
+        assert_eq!(
+            expect_single_incident(&mut tx, &fleet).await.started_at,
+            at(40_000),
+            "people know it since then"
+        );
     })
     .await;
 }
@@ -283,13 +332,23 @@ async fn batch_evaluation_updates_each_incident_independently() {
         fail_region(&mut tx, &fleet, monitor_ids[3], 2, at(46_000)).await;
         evaluate_all(&mut tx, &fleet, &monitor_ids, at(53_000)).await;
 
-        let incidents = incidents::list_page(&mut tx, organisation, &Filter::default(), None, 9).await;
+        let incidents =
+            incidents::list_page(&mut tx, organisation, &Filter::default(), None, 9).await;
         let mut actual: Vec<_> = incidents
             .unwrap()
             .into_iter()
             .map(|incident| {
-                let index = monitor_ids.iter().position(|id| id.to_string() == incident.subject_id).unwrap();
-                (index, incident.verdict, incident.last_event, incident.resolved_at, incident.started_at)
+                let index = monitor_ids
+                    .iter()
+                    .position(|id| id.to_string() == incident.subject_id)
+                    .unwrap();
+                (
+                    index,
+                    incident.verdict,
+                    incident.last_event,
+                    incident.resolved_at,
+                    incident.started_at,
+                )
             })
             .collect();
         actual.sort_unstable_by_key(|entry| entry.0);
@@ -304,7 +363,11 @@ async fn batch_evaluation_updates_each_incident_independently() {
         );
 
         let pending = pending_intents(&mut tx, &fleet).await;
-        assert_eq!(pending.iter().filter(|intent| !intent.quiet).count(), 2, "one widened, one began so");
+        assert_eq!(
+            pending.iter().filter(|intent| !intent.quiet).count(),
+            2,
+            "one widened, one began so"
+        );
         let rows = states::load_region_states(&mut tx, organisation, monitor_ids).await.unwrap();
         assert_eq!(rows.len(), 5);
     })

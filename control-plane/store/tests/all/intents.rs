@@ -60,9 +60,13 @@ async fn intent_is_pending_until_due_and_completes_once() {
             due_at,
             reason: "a \"silence\"".to_owned(),
         };
-        intents::postpone(&mut tx, organisation_id, &[postponed(1, at(900)), postponed(2, at(800))])
-            .await
-            .unwrap();
+        intents::postpone(
+            &mut tx,
+            organisation_id,
+            &[postponed(1, at(900)), postponed(2, at(800))],
+        )
+        .await
+        .unwrap();
         let pending = intents::list_pending(&mut tx, organisation_id, 10).await.unwrap();
         let due_times: Vec<_> = pending.iter().map(|row| row.intent.due_at).collect();
         assert_eq!(due_times, [800, 900].map(at));
@@ -82,7 +86,10 @@ async fn intent_is_pending_until_due_and_completes_once() {
         assert_eq!(intents::complete(&mut tx, organisation_id, &batch, at(950)).await.unwrap(), 1);
         assert!(organisations_with_work(&mut tx, at(10_000)).await.is_empty());
         let incident = opened.incident_id;
-        let decision_times = intents::opening_decision_times(&mut tx, organisation_id, vec![incident]).await.unwrap();
+        let decision_times =
+            intents::opening_decision_times(&mut tx, organisation_id, vec![incident])
+                .await
+                .unwrap();
         assert_eq!(decision_times, [(incident, at(900))].into());
     })
     .await;

@@ -44,14 +44,21 @@ async fn least_recently_used_network_is_evicted_first() {
         for n in 0..limits::MAX_KNOWN_NETWORKS {
             sign_in(&mut tx, &ann, n, at(n)).await;
         }
-        assert!(is_known_network(&mut tx, &ann, 0).await && is_known_network(&mut tx, &ann, 1).await);
+        assert!(
+            is_known_network(&mut tx, &ann, 0).await && is_known_network(&mut tx, &ann, 1).await
+        );
 
         sign_in(&mut tx, &ann, 0, at(1_000)).await;
         sign_in(&mut tx, &ann, 1_000, at(1_001)).await;
         assert!(is_known_network(&mut tx, &ann, 0).await, "used again");
         assert!(!is_known_network(&mut tx, &ann, 1).await, "the oldest");
-        assert!(is_known_network(&mut tx, &ann, 2).await && is_known_network(&mut tx, &ann, 1_000).await);
-        assert!(is_known_network(&mut tx, &bob, 0).await && !is_known_network(&mut tx, &bob, 2).await);
+        assert!(
+            is_known_network(&mut tx, &ann, 2).await
+                && is_known_network(&mut tx, &ann, 1_000).await
+        );
+        assert!(
+            is_known_network(&mut tx, &bob, 0).await && !is_known_network(&mut tx, &bob, 2).await
+        );
     })
     .await;
 }
@@ -66,7 +73,8 @@ async fn deleting_user_removes_known_networks() {
             .await
             .unwrap();
         tx.execute(DELETE, params![ann.organisation, ann.id]).await.unwrap();
-        let remaining = tx.fetch_all("SELECT network FROM known_addresses", params![]).await.unwrap();
+        let remaining =
+            tx.fetch_all("SELECT network FROM known_addresses", params![]).await.unwrap();
         assert!(remaining.is_empty());
     })
     .await;

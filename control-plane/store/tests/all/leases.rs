@@ -45,7 +45,10 @@ async fn lease_is_exclusive_and_takeover_increments_fencing_token() {
         assert!(!leases::lock_if_held(&mut tx, &renewed).await.unwrap());
         assert!(leases::lock_if_held(&mut tx, &taken_over).await.unwrap());
         leases::release(&mut tx, renewed.holder).await.unwrap();
-        assert!(leases::lock_if_held(&mut tx, &taken_over).await.unwrap(), "a former holder releases nothing");
+        assert!(
+            leases::lock_if_held(&mut tx, &taken_over).await.unwrap(),
+            "a former holder releases nothing"
+        );
     })
     .await;
 }

@@ -57,8 +57,10 @@ async fn concurrent_refreshes_accept_one_and_detect_reuse() {
         let requests = (0..6)
             .map(|_| redeem(store.clone(), token_hash(&session), NOW + TimeDelta::from_millis(1)));
         let outcomes = futures_util::future::join_all(requests).await;
-        let accepted = outcomes.iter().filter(|outcome| matches!(outcome, Redemption::Accepted(_))).count();
-        let reused = outcomes.iter().filter(|outcome| matches!(outcome, Redemption::Reused(_))).count();
+        let accepted =
+            outcomes.iter().filter(|outcome| matches!(outcome, Redemption::Accepted(_))).count();
+        let reused =
+            outcomes.iter().filter(|outcome| matches!(outcome, Redemption::Reused(_))).count();
         assert_eq!((accepted, reused), (1, 5), "{outcomes:?}");
     })
     .await;
@@ -70,12 +72,20 @@ async fn expired_revoked_and_unknown_tokens_are_rejected() {
         let mut tx = store.begin().await.unwrap();
         let expiring = create_session(&mut tx).await;
         let revoked = create_session(&mut tx).await;
-        login_sessions::revoke_family(&mut tx, revoked.organisation, revoked.family, NOW).await.unwrap();
+        login_sessions::revoke_family(&mut tx, revoked.organisation, revoked.family, NOW)
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(redeem(store.clone(), token_hash(&expiring), EXPIRES_AT).await, Redemption::Rejected);
+        assert_eq!(
+            redeem(store.clone(), token_hash(&expiring), EXPIRES_AT).await,
+            Redemption::Rejected
+        );
         assert_eq!(redeem(store.clone(), token_hash(&revoked), NOW).await, Redemption::Rejected);
         assert_eq!(redeem(store.clone(), vec![9; 32], NOW).await, Redemption::Rejected);
-        assert!(matches!(redeem(store.clone(), token_hash(&expiring), NOW).await, Redemption::Accepted(_)));
+        assert!(matches!(
+            redeem(store.clone(), token_hash(&expiring), NOW).await,
+            Redemption::Accepted(_)
+        ));
     })
     .await;
 }
@@ -95,7 +105,8 @@ async fn session_is_scoped_to_user_and_valid_until_revoked() {
             (organisation, other.user, family),
             (organisation, user, other.family),
         ] {
-            let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
+            let access =
+                login_sessions::validate_session(&mut tx, organisation, user, family).await;
             assert_eq!(access.unwrap(), None);
         }
 
@@ -108,7 +119,9 @@ async fn session_is_scoped_to_user_and_valid_until_revoked() {
 
         let rule = retention::find_rule("sessions").unwrap();
         assert_eq!(
-            retention::delete_expired(&mut tx, rule, EXPIRES_AT + TimeDelta::MILLISECOND, 10).await.unwrap(),
+            retention::delete_expired(&mut tx, rule, EXPIRES_AT + TimeDelta::MILLISECOND, 10)
+                .await
+                .unwrap(),
             2
         );
     })

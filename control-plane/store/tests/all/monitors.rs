@@ -37,7 +37,9 @@ async fn revisions_are_kept_after_monitor_is_deleted() {
         assert_eq!((created.verdict.as_str(), created.scope), ("unknown", None));
 
         let changed = spec("b", &["eu-west"]);
-        monitors::replace(&mut tx, &random_keys(), organisation, id, 2, &changed, at(6)).await.unwrap();
+        monitors::replace(&mut tx, &random_keys(), organisation, id, 2, &changed, at(6))
+            .await
+            .unwrap();
         let updated = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
         assert_eq!((updated.revision, updated.updated_at), (2, at(6)));
         assert_eq!(updated.spec, changed);
@@ -75,15 +77,29 @@ async fn monitor_names_are_unique_and_paginated_in_order() {
                 .await
                 .unwrap();
         }
-        monitors::insert(&mut tx, &random_keys(), other_organisation, clock::new_id(), &spec("a", &["*"]), at(5))
-            .await
-            .unwrap();
+        monitors::insert(
+            &mut tx,
+            &random_keys(),
+            other_organisation,
+            clock::new_id(),
+            &spec("a", &["*"]),
+            at(5),
+        )
+        .await
+        .unwrap();
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
         let duplicate = spec("a", &["*"]);
-        let result =
-            monitors::insert(&mut tx, &random_keys(), organisation, clock::new_id(), &duplicate, at(5)).await;
+        let result = monitors::insert(
+            &mut tx,
+            &random_keys(),
+            organisation,
+            clock::new_id(),
+            &duplicate,
+            at(5),
+        )
+        .await;
         assert!(matches!(result, Err(StoreError::Conflict)), "{result:?}");
         drop(tx);
 
@@ -112,12 +128,20 @@ async fn region_lookup_matches_only_explicitly_listed_regions() {
             [("a", ["eu-west"].as_slice()), ("b", &["us-east", "eu-west"]), ("c", &["*"])]
         {
             let id = clock::new_id();
-            monitors::insert(&mut tx, &random_keys(), organisation, id, &spec(name, regions), at(5))
-                .await
-                .unwrap();
+            monitors::insert(
+                &mut tx,
+                &random_keys(),
+                organisation,
+                id,
+                &spec(name, regions),
+                at(5),
+            )
+            .await
+            .unwrap();
         }
 
-        let matching = monitors::referencing_region(&mut tx, organisation, "eu-west").await.unwrap();
+        let matching =
+            monitors::referencing_region(&mut tx, organisation, "eu-west").await.unwrap();
         assert_eq!(matching.iter().map(|(_, name)| name).collect::<Vec<_>>(), ["a", "b"]);
         let matching = monitors::referencing_region(&mut tx, organisation, "eu").await.unwrap();
         assert!(matching.is_empty());

@@ -12,7 +12,8 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 
 async fn ensure_region(store: Store, organisation: OrganisationId) -> Region {
     let mut tx = store.begin().await.unwrap();
-    let region = regions::ensure_region(&mut tx, organisation, clock::new_id(), "eu-west", at(5)).await;
+    let region =
+        regions::ensure_region(&mut tx, organisation, clock::new_id(), "eu-west", at(5)).await;
     tx.commit().await.unwrap();
     region.unwrap().unwrap()
 }
@@ -25,7 +26,8 @@ async fn concurrent_requests_create_region_once() {
         let created = futures_util::future::join_all(requests).await;
         assert!(created.iter().all(|region| *region == created[0]), "{created:?}");
         let mut tx = store.begin().await.unwrap();
-        let duplicate = regions::insert(&mut tx, organisation, clock::new_id(), "eu-west", at(6)).await;
+        let duplicate =
+            regions::insert(&mut tx, organisation, clock::new_id(), "eu-west", at(6)).await;
         assert!(matches!(duplicate, Err(StoreError::Conflict)));
     })
     .await;
@@ -46,10 +48,14 @@ async fn retired_region_is_retrievable_but_not_listed() {
         let state = AgentState::Revoked;
         agents::set_state(&mut tx, organisation, agent, state, "gone").await.unwrap();
         regions::set_retired(&mut tx, organisation, first, Some(at(9))).await.unwrap();
-        let retired = regions::find_by_name(&mut tx, organisation, "region-0").await.unwrap().unwrap();
+        let retired =
+            regions::find_by_name(&mut tx, organisation, "region-0").await.unwrap().unwrap();
         assert_eq!((retired.retired_at, retired.agents), (Some(at(9)), 0));
         let listed = regions::list_page(&mut tx, organisation, "", 10).await.unwrap();
-        assert_eq!(listed.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(), ["region-1"]);
+        assert_eq!(
+            listed.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(),
+            ["region-1"]
+        );
         assert_eq!(regions::count(&mut tx, organisation).await.unwrap(), 1);
 
         regions::set_retired(&mut tx, organisation, first, None).await.unwrap();
@@ -97,7 +103,8 @@ async fn enrolment_token_can_be_redeemed_listed_and_deleted() {
         tokens::record_use(&mut tx, &locked, "agent-1", at(6)).await.unwrap();
         assert_eq!(tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap().used, 1);
 
-        let page = tokens::list_page(&mut tx, organisation, EnrollmentTokenId::max(), 2).await.unwrap();
+        let page =
+            tokens::list_page(&mut tx, organisation, EnrollmentTokenId::max(), 2).await.unwrap();
         assert_eq!(page.iter().map(|token| token.id).collect::<Vec<_>>(), [ids[2], ids[1]]);
         assert_eq!((page[1].used_at, page[1].used_by.as_deref()), (Some(at(6)), Some("agent-1")));
         assert_eq!(page[1].region, "region-0");

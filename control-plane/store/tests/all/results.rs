@@ -50,14 +50,20 @@ async fn duplicate_results_for_slot_are_ignored() {
 
         let duplicates = [result(monitor, 500), result(monitor, 500)];
         assert_eq!(results::insert(&mut tx, &first_origin, &duplicates).await.unwrap(), 1);
-        let confirmation = NewResult { confirmation_id: new_id(), confirmation_index: 1, ..result(monitor, 500) };
+        let confirmation =
+            NewResult { confirmation_id: new_id(), confirmation_index: 1, ..result(monitor, 500) };
         assert_eq!(results::insert(&mut tx, &first_origin, &[confirmation]).await.unwrap(), 1);
         assert_eq!(results::insert(&mut tx, &first_origin, &[]).await.unwrap(), 0);
         let batches = [(&first_origin, &rows[..5]), (&origin(&fleet, 1), &rows[..3])];
         assert_eq!(results::insert_all(&mut tx, &batches).await.unwrap(), [0, 3]);
 
-        let missed =
-            NewMissedRange { monitor_id: monitor, revision: 1, first_slot: 3, last_slot: 9, reason: 1 };
+        let missed = NewMissedRange {
+            monitor_id: monitor,
+            revision: 1,
+            first_slot: 3,
+            last_slot: 9,
+            reason: 1,
+        };
         for _ in 0..2 {
             let ranges = std::slice::from_ref(&missed);
             results::insert_missed(&mut tx, &first_origin, ranges).await.unwrap();
@@ -111,7 +117,8 @@ async fn results_round_trip_and_paginate_in_order() {
         }
         assert_eq!(all_results.iter().map(|row| row.slot).collect::<Vec<_>>(), [9, 9, 8, 8, 7, 7]);
 
-        let region_results = results::list_page(&mut tx, organisation, monitor, Some("region-1"), None, 9).await;
+        let region_results =
+            results::list_page(&mut tx, organisation, monitor, Some("region-1"), None, 9).await;
         let region_results = region_results.unwrap();
         assert_eq!(region_results.iter().map(|row| row.slot).collect::<Vec<_>>(), [9, 8, 7]);
         let stored = &region_results[0];
@@ -141,11 +148,14 @@ async fn latest_slot_ignores_other_revisions_and_regions() {
         results::insert(&mut tx, &origin(&fleet, 0), &rows).await.unwrap();
         let organisation = fleet.organisation_id;
         let ids = vec![monitor];
-        let latest = results::load_latest_slots(&mut tx, organisation, fleet.regions[0], ids.clone()).await;
+        let latest =
+            results::load_latest_slots(&mut tx, organisation, fleet.regions[0], ids.clone()).await;
         let latest = latest.unwrap();
-        let actual: Vec<_> = latest.iter().map(|(key, check)| (*key, check.slot, check.started_at)).collect();
+        let actual: Vec<_> =
+            latest.iter().map(|(key, check)| (*key, check.slot, check.started_at)).collect();
         assert_eq!(actual, [((monitor, 1), 5, at(5_000))]);
-        let other_region = results::load_latest_slots(&mut tx, organisation, fleet.regions[1], ids).await.unwrap();
+        let other_region =
+            results::load_latest_slots(&mut tx, organisation, fleet.regions[1], ids).await.unwrap();
         assert!(other_region.is_empty());
     })
     .await;

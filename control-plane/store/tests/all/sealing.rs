@@ -136,11 +136,17 @@ async fn legacy_secrets_are_encrypted_once_without_data_loss() {
         let mut tx = store.begin().await.unwrap();
         let stored = dump_secret_columns(&mut tx).await;
         assert!(stored.contains("__redacted__") && !stored.contains(SECRET), "{stored}");
-        let monitor = monitors::get(&mut tx, fixture.organisation, fixture.monitor_id).await.unwrap().unwrap();
+        let monitor = monitors::get(&mut tx, fixture.organisation, fixture.monitor_id)
+            .await
+            .unwrap()
+            .unwrap();
         assert_eq!(monitor.decrypt_spec(&keys, fixture.organisation).unwrap(), spec());
-        let channel = channels::get(&mut tx, fixture.organisation, fixture.channel).await.unwrap().unwrap();
+        let channel =
+            channels::get(&mut tx, fixture.organisation, fixture.channel).await.unwrap().unwrap();
         assert_eq!(decrypt_config(&keys, &channel).unwrap(), fixture.config);
-        let set = assignments::load_set_if_newer(&mut tx, &keys, fixture.organisation, &fixture.agent, 0).await;
+        let set =
+            assignments::load_set_if_newer(&mut tx, &keys, fixture.organisation, &fixture.agent, 0)
+                .await;
         assert_eq!(set.unwrap(), Some(fixture.set));
     })
     .await;

@@ -2,7 +2,7 @@
 
 use crate::at;
 use crate::fleet::create_test_fleet;
-use crate::monitor::{insert_assigned_monitor, advance_watermarks};
+use crate::monitor::{advance_watermarks, insert_assigned_monitor};
 use hyperverge_control_core::correlation::{
     ConfirmationDedup, RegionState, Scope, StateRow, Verdict,
 };
@@ -56,12 +56,17 @@ async fn region_state_can_be_replaced_and_deleted() {
         };
 
         for row in [down_state(2), unknown] {
-            states::upsert_region_state(&mut tx, organisation, monitor, region, &row).await.unwrap();
-            let rows = states::load_region_states(&mut tx, organisation, vec![monitor]).await.unwrap();
+            states::upsert_region_state(&mut tx, organisation, monitor, region, &row)
+                .await
+                .unwrap();
+            let rows =
+                states::load_region_states(&mut tx, organisation, vec![monitor]).await.unwrap();
             assert_eq!(rows, [(monitor, region, row)]);
         }
         assert!(states::delete_region_state(&mut tx, organisation, monitor, region).await.unwrap());
-        assert!(!states::delete_region_state(&mut tx, organisation, monitor, region).await.unwrap());
+        assert!(
+            !states::delete_region_state(&mut tx, organisation, monitor, region).await.unwrap()
+        );
     })
     .await;
 }
@@ -87,8 +92,12 @@ async fn steadily_up_monitors_are_not_due_for_evaluation() {
         }
         let region = fleet.regions[0];
         let other_region = fleet.regions[1];
-        states::upsert_region_state(&mut tx, organisation, ids[1], region, &down_state(2)).await.unwrap();
-        states::upsert_region_state(&mut tx, organisation, ids[2], other_region, &down_state(2)).await.unwrap();
+        states::upsert_region_state(&mut tx, organisation, ids[1], region, &down_state(2))
+            .await
+            .unwrap();
+        states::upsert_region_state(&mut tx, organisation, ids[2], other_region, &down_state(2))
+            .await
+            .unwrap();
         let unsteady =
             states::find_unsteady(&mut tx, organisation, region, ids.clone(), at(0)).await.unwrap();
         assert_eq!(unsteady, ids[..2]);
@@ -106,9 +115,10 @@ async fn steadily_up_monitors_are_not_due_for_evaluation() {
         .await
         .unwrap();
         assert_eq!(due, ids[..3]);
-        let next_page = states::due_for_evaluation(&mut tx, organisation, fresh, (ids[0], ids[1]), 9)
-            .await
-            .unwrap();
+        let next_page =
+            states::due_for_evaluation(&mut tx, organisation, fresh, (ids[0], ids[1]), 9)
+                .await
+                .unwrap();
         assert_eq!(next_page, [ids[1]]);
         assert_eq!(
             states::nth_id_after(&mut tx, organisation, ids[0], 2).await.unwrap(),
@@ -140,7 +150,15 @@ async fn overview_lists_each_region_with_latest_result() {
         let mut tx = store.begin().await.unwrap();
         let monitor = insert_assigned_monitor(&mut tx, &fleet, 1).await;
         advance_watermarks(&mut tx, &fleet, at(60_000)).await;
-        states::upsert_region_state(&mut tx, organisation, monitor, fleet.regions[1], &down_state(60)).await.unwrap();
+        states::upsert_region_state(
+            &mut tx,
+            organisation,
+            monitor,
+            fleet.regions[1],
+            &down_state(60),
+        )
+        .await
+        .unwrap();
 
         let origin = Origin {
             organisation_id: organisation,
@@ -168,7 +186,8 @@ async fn overview_lists_each_region_with_latest_result() {
             states::load_overview(&mut tx, organisation, monitor, at(61_000)).await.unwrap();
         let overview = overview.unwrap();
         assert_eq!((overview.verdict, overview.scope), (Verdict::Unknown, None));
-        let region_states: Vec<_> = overview.items.iter().map(|item| (item.region.as_str(), item.state)).collect();
+        let region_states: Vec<_> =
+            overview.items.iter().map(|item| (item.region.as_str(), item.state)).collect();
         assert_eq!(
             region_states,
             [
@@ -184,7 +203,8 @@ async fn overview_lists_each_region_with_latest_result() {
         assert_eq!(overview.items[1].since, Some(at(60_000)));
         assert_eq!(overview.items[2].last_result_at, None);
 
-        let later = states::load_overviews(&mut tx, organisation, &[monitor], at(200_000)).await.unwrap();
+        let later =
+            states::load_overviews(&mut tx, organisation, &[monitor], at(200_000)).await.unwrap();
         assert!(later[0].items.iter().all(|item| item.state == RegionState::Unknown));
         assert_eq!(later[0].items[0].reason.as_deref(), Some("silent"));
 

@@ -15,7 +15,8 @@ const OVERWRITE_BUDGET: Duration = Duration::from_millis(20);
 async fn write_during_overwrite(store: &Store, other_writer: &mut LegacyDatabase) -> u64 {
     const INSERT: &str = "INSERT INTO written VALUES ($1, $2)";
     let mut written = 0;
-    let overwrite = async { while !store.overwrite_unused(OVERWRITE_BUDGET).await.unwrap().is_done {} };
+    let overwrite =
+        async { while !store.overwrite_unused(OVERWRITE_BUDGET).await.unwrap().is_done {} };
     tokio::pin!(work);
     loop {
         let write = async {
@@ -23,7 +24,9 @@ async fn write_during_overwrite(store: &Store, other_writer: &mut LegacyDatabase
             let key = clock::new_id::<Uuid>().as_bytes().iter().rev().copied().collect::<Vec<u8>>();
             tx.execute(INSERT, params![key, "w".repeat(200)]).await.unwrap();
             tx.commit().await.unwrap();
-            other_writer.execute("INSERT INTO written VALUES (randomblob(16), hex(randomblob(99)))").await;
+            other_writer
+                .execute("INSERT INTO written VALUES (randomblob(16), hex(randomblob(99)))")
+                .await;
         };
         tokio::select! {
             biased;
@@ -58,7 +61,12 @@ async fn deleted_data_is_overwritten_during_concurrent_writes() {
         store.close().await;
 
         assert!(written > 0);
-        assert_eq!(fixture.secret_locations().await.len(), 0, "{:?}", fixture.secret_locations().await);
+        assert_eq!(
+            fixture.secret_locations().await.len(),
+            0,
+            "{:?}",
+            fixture.secret_locations().await
+        );
         assert_eq!(fixture.query_string("PRAGMA integrity_check").await, "ok");
         assert!(fixture.rows().await == rows, "{page_size} {vacuum:?}: rows have changed");
     }

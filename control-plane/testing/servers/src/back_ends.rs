@@ -83,7 +83,8 @@ async fn sqlite_template() -> PathBuf {
 /// Returns the name of the template database.
 async fn postgres_template() -> String {
     // The migrations are compiled into the test binary, so a rebuild needs a new template.
-    let build_time = modified_at(&std::env::current_exe().unwrap()).duration_since(UNIX_EPOCH).unwrap();
+    let build_time =
+        modified_at(&std::env::current_exe().unwrap()).duration_since(UNIX_EPOCH).unwrap();
     let template = format!("hv_template_{}", build_time.as_nanos());
 
     // The lock is released when the connection closes.
@@ -118,8 +119,9 @@ async fn open_sqlite(path: &Path) -> Store {
 }
 
 fn server_url() -> String {
-    std::env::var(POSTGRES_URL_ENV)
-        .unwrap_or_else(|_| panic!("{POSTGRES_URL_ENV} is not set; run this with `make test-system`"))
+    std::env::var(POSTGRES_URL_ENV).unwrap_or_else(|_| {
+        panic!("{POSTGRES_URL_ENV} is not set; run this with `make test-system`")
+    })
 }
 
 fn database_url(name: &str) -> String {

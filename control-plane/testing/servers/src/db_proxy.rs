@@ -22,8 +22,12 @@ impl DatabaseProxy {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         url.set_port(Some(address.port())).unwrap();
-        let proxy =
-            Self { address, upstream, accept_task: Mutex::default(), freeze_generation: watch::Sender::new(0) };
+        let proxy = Self {
+            address,
+            upstream,
+            accept_task: Mutex::default(),
+            freeze_generation: watch::Sender::new(0),
+        };
         proxy.listen(listener);
         (proxy, url.into())
     }

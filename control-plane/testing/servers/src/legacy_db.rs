@@ -44,7 +44,8 @@ impl LegacyDatabase {
 
         for round in 0..ROUNDS {
             // Vary the size from a few bytes to several overflow pages.
-            let repetitions = (1 + round * round * 37 % 2_000) * i64::from(page_size.div_ceil(4_096));
+            let repetitions =
+                (1 + round * round * 37 % 2_000) * i64::from(page_size.div_ceil(4_096));
             let insert = |id: i64, text: &str, times: i64| {
                 format!(
                     "INSERT INTO planted VALUES ({id}, '{text}' || replace(hex(zeroblob({times})), '00', '{text}'));"
@@ -115,10 +116,12 @@ impl LegacyDatabase {
         let kinds: BTreeMap<i64, String> =
             kinds.iter().map(|row| (row.get(0), row.get(1))).collect();
         let page_size_sql = "SELECT page_size FROM pragma_page_size";
-        let page_size: i64 = sqlx::query_scalar(page_size_sql).fetch_one(&mut self.connection).await.unwrap();
+        let page_size: i64 =
+            sqlx::query_scalar(page_size_sql).fetch_one(&mut self.connection).await.unwrap();
 
         let file = std::fs::read(&self.file).unwrap();
-        let pages = file.chunks(page_size as usize).zip(1i64..).filter(|(page, _)| has_secret(page));
+        let pages =
+            file.chunks(page_size as usize).zip(1i64..).filter(|(page, _)| has_secret(page));
         let mut locations: BTreeSet<String> = pages
             .map(|(_, number)| kinds.get(&number).map_or("free", String::as_str).to_owned())
             .collect();

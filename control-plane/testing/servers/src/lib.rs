@@ -10,6 +10,6 @@
 
 pub mod back_ends;
 pub mod db_proxy;
+pub mod legacy_db;
 pub mod python;
 pub mod receiver;
-pub mod legacy_db;

@@ -98,7 +98,10 @@ impl MockReceiver {
 
     /// Returns the event type of each received webhook, such as `incident.opened`, in order.
     pub fn event_types(&self) -> Vec<String> {
-        self.received().iter().map(|request| request.json()["type"].as_str().unwrap().to_owned()).collect()
+        self.received()
+            .iter()
+            .map(|request| request.json()["type"].as_str().unwrap().to_owned())
+            .collect()
     }
 }
 

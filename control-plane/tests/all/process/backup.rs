@@ -63,8 +63,10 @@ async fn backup_under_load_is_consistent_and_restorable() {
         "SELECT COUNT(*) AS n FROM organisations WHERE name = 'load'",
         "SELECT COUNT(*) AS n FROM regions WHERE name = 'load'",
     ];
-    let restored =
-        [query_count(&destination.database_url(), count_queries[0]).await, query_count(&destination.database_url(), count_queries[1]).await];
+    let restored = [
+        query_count(&destination.database_url(), count_queries[0]).await,
+        query_count(&destination.database_url(), count_queries[1]).await,
+    ];
     assert_eq!(restored[0], restored[1], "the backup holds half a transaction");
     assert!(restored[0] > 0 && restored[0] <= written, "{restored:?} of {written}");
     assert_eq!(destination.serve(&[]).get("/ready").0, 200);
@@ -74,7 +76,8 @@ async fn backup_under_load_is_consistent_and_restorable() {
 fn failed_backup_reports_error_and_cleans_up() {
     let installation = TestInstallation::initialised();
     let file = installation.path_to("b");
-    let stderr = installation.run_err(&["backup", &file], &[("HYPERVERGE_BACKUP_PASSPHRASE", "short")]);
+    let stderr =
+        installation.run_err(&["backup", &file], &[("HYPERVERGE_BACKUP_PASSPHRASE", "short")]);
     assert!(stderr.contains("at least 12 characters"), "{stderr}");
     let stderr = installation.run_err(&["backup", &file], &[]);
     assert!(stderr.contains("no passphrase was given; use --passphrase-file"), "{stderr}");
@@ -84,14 +87,18 @@ fn failed_backup_reports_error_and_cleans_up() {
     assert_eq!(installation.run(&args, &[], "").code, Some(0));
     let stderr = installation.run_err(&["backup", &file], &[PASSPHRASE_ENV]);
     assert!(stderr.contains("b exists; choose another name, or add --overwrite"), "{stderr}");
-    let stderr = installation.run_err(&["backup", &installation.path_to("no/folder/b")], &[PASSPHRASE_ENV]);
+    let stderr =
+        installation.run_err(&["backup", &installation.path_to("no/folder/b")], &[PASSPHRASE_ENV]);
     assert!(stderr.contains("no/folder/b.incomplete: No such file"), "{stderr}");
 
     fs::remove_file(installation.path().join("keys/wrapping.key")).unwrap();
     let stderr = installation.run_err(&["backup", &installation.path_to("c")], &[PASSPHRASE_ENV]);
     assert!(stderr.contains("wrapping.key: is missing"), "{stderr}");
     assert!(stderr.contains("stored credentials open only with wrapping.key"), "{stderr}");
-    assert!(!installation.path().join("c").exists() && !installation.path().join("c.incomplete").exists());
+    assert!(
+        !installation.path().join("c").exists()
+            && !installation.path().join("c.incomplete").exists()
+    );
 }
 
 #[test]
@@ -101,11 +108,15 @@ fn backup_on_full_disk_leaves_no_files() {
     shell.args(["-c", r#"ulimit -f 64; trap '' XFSZ; exec "$0" backup "$1""#]);
     shell.args([env!("CARGO_BIN_EXE_hyperverge-control-plane"), &installation.path_to("b")]);
     shell.env_clear().env(PASSPHRASE_ENV.0, PASSPHRASE_ENV.1);
-    let output = shell.env("HYPERVERGE_DATABASE__URL", installation.database_url()).output().unwrap();
+    let output =
+        shell.env("HYPERVERGE_DATABASE__URL", installation.database_url()).output().unwrap();
     let message = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1), "{message}");
     assert!(message.contains("writing ") && message.contains("b.incomplete"), "{message}");
-    assert!(!installation.path().join("b").exists() && !installation.path().join("b.incomplete").exists());
+    assert!(
+        !installation.path().join("b").exists()
+            && !installation.path().join("b.incomplete").exists()
+    );
 }
 
 #[test]
@@ -117,7 +128,8 @@ fn restore_validates_backup_before_writing() {
     let wrong_passphrase = [("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse batterz")];
     let output = destination.run_err(&["restore", &file], &wrong_passphrase);
     assert!(output.contains("b: the passphrase is wrong"), "{output}");
-    let output = destination.run_err(&["restore", &installation.path_to("cp.db")], &[PASSPHRASE_ENV]);
+    let output =
+        destination.run_err(&["restore", &installation.path_to("cp.db")], &[PASSPHRASE_ENV]);
     assert!(output.contains("cp.db: is not a HyperVerge backup"), "{output}");
 
     let original = fs::read(&file).unwrap();
@@ -125,7 +137,8 @@ fn restore_validates_backup_before_writing() {
     // Corrupt the middle of the file, where the table and index pages are.
     damaged[original.len() / 2..][..4_096].fill(0x5a);
     fs::write(installation.path().join("damaged"), damaged).unwrap();
-    let output = destination.run_err(&["restore", &installation.path_to("damaged")], &[PASSPHRASE_ENV]);
+    let output =
+        destination.run_err(&["restore", &installation.path_to("damaged")], &[PASSPHRASE_ENV]);
     assert!(output.contains("damaged"), "{output}");
     fs::write(installation.path().join("cut"), &original[..original.len() / 2]).unwrap();
     let output = destination.run_err(&["restore", &installation.path_to("cut")], &[PASSPHRASE_ENV]);
@@ -145,7 +158,8 @@ async fn restore_rejects_backup_from_newer_version() {
     tx.commit().await.unwrap();
     store.close().await;
     installation.run_ok(&["backup", &installation.path_to("b")]);
-    let output = TestInstallation::new().run_err(&["restore", &installation.path_to("b")], &[PASSPHRASE_ENV]);
+    let output = TestInstallation::new()
+        .run_err(&["restore", &installation.path_to("b")], &[PASSPHRASE_ENV]);
     assert!(output.contains("which is newer than this program"), "{output}");
 }
 
@@ -157,7 +171,10 @@ fn restore_requires_exclusive_access_and_preserves_old_files() {
     let destination = TestInstallation::new();
     let server = destination.serve(&[]);
     let output = destination.run_err(&["restore", "--replace", &file], &[PASSPHRASE_ENV]);
-    assert!(output.contains("process ") && output.contains("stop the control plane first"), "{output}");
+    assert!(
+        output.contains("process ") && output.contains("stop the control plane first"),
+        "{output}"
+    );
     drop(server);
 
     let restore_lock = fs::File::open(destination.path()).unwrap();
@@ -172,8 +189,10 @@ fn restore_requires_exclusive_access_and_preserves_old_files() {
     let old_key = destination.read_key("wrapping.key");
     let output = destination.run_ok(&["restore", "--replace", &file]).stdout;
     assert_eq!(destination.read_key("wrapping.key"), installation.read_key("wrapping.key"));
-    let archived_paths: Vec<&str> =
-        output.lines().filter_map(|line| line.strip_prefix("Kept what was there before: ")).collect();
+    let archived_paths: Vec<&str> = output
+        .lines()
+        .filter_map(|line| line.strip_prefix("Kept what was there before: "))
+        .collect();
     let [keys, database] = archived_paths[..] else { panic!("{output}") };
     assert_eq!(fs::read_to_string(Path::new(keys).join("wrapping.key")).unwrap(), old_key);
     assert!(database.contains("cp.db.before-restore-") && Path::new(database).exists(), "{output}");

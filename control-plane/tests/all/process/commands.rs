@@ -20,8 +20,12 @@ fn check_config_reports_source_key_and_rule() {
 
     std::fs::write(&file, "[server]\npublic_url = \"ftp://x\"\n").unwrap();
     let invalid = installation.run(&["check-config", "--config", &file], &[("PORT", "80")], "");
-    assert!(invalid.stderr.contains("server.public_url must be an http or https URL"), "{invalid:?}");
-    let invalid = installation.run(&["check-config"], &[("HYPERVERGE_LINK__LISTEN", "nowhere")], "");
+    assert!(
+        invalid.stderr.contains("server.public_url must be an http or https URL"),
+        "{invalid:?}"
+    );
+    let invalid =
+        installation.run(&["check-config"], &[("HYPERVERGE_LINK__LISTEN", "nowhere")], "");
     assert!(invalid.stderr.contains("HYPERVERGE_LINK__LISTEN: link.listen must be"), "{invalid:?}");
     assert!(!installation.path().join("cp.db").exists(), "checking starts nothing");
 }
@@ -93,7 +97,10 @@ fn organisation_create_validates_password_and_unique_email() {
     let created = installation.run(&create, &[], "a good long password\n");
     assert_eq!(created.code, Some(0), "{created:?}");
     assert!(created.stdout.starts_with("organisation "), "{created:?}");
-    assert!(!created.stdout.contains("password"), "a password that was given is not shown: {created:?}");
+    assert!(
+        !created.stdout.contains("password"),
+        "a password that was given is not shown: {created:?}"
+    );
 
     let duplicate = installation.run(&create, &[], "a good long password\n");
     assert_eq!(duplicate.code, Some(1));
@@ -101,7 +108,10 @@ fn organisation_create_validates_password_and_unique_email() {
 
     let create = ["organisation", "create", "--name", "x", "--owner-email", "b@example.com"];
     let short_password = installation.run(&create, &[], "short\n");
-    assert!(short_password.stderr.contains("password must be at least 8 characters"), "{short_password:?}");
+    assert!(
+        short_password.stderr.contains("password must be at least 8 characters"),
+        "{short_password:?}"
+    );
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests that idle connections can't lock out other clients.
 
-use crate::support::program::{TestInstallation, ServerProcess, with_ulimit};
+use crate::support::program::{ServerProcess, TestInstallation, with_ulimit};
 use rustix::process::Signal;
 use std::io::Write;
 use std::net::TcpStream;
@@ -11,7 +11,10 @@ const FD_LIMIT: usize = 256;
 #[test]
 fn idle_connections_are_evicted_for_new_clients() {
     let installation = TestInstallation::new();
-    let server = ServerProcess::start(with_ulimit(&installation.command(&["serve"]), &format!("-n {FD_LIMIT}")));
+    let server = ServerProcess::start(with_ulimit(
+        &installation.command(&["serve"]),
+        &format!("-n {FD_LIMIT}"),
+    ));
     let partial_requests: [&[u8]; 4] =
         [b"", b"PRI * HTTP/2", b"GET / HT", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"];
     let idle_connections: Vec<TcpStream> = (0..2 * FD_LIMIT)

@@ -1,6 +1,6 @@
 //! Tests for HTTP behaviour that proxies, browsers and metrics scrapers rely on.
 
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use rustix::process::Signal;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -46,7 +46,10 @@ fn head_and_not_modified_responses_keep_headers() {
     let conditional_request = format!("GET /api/v1/openapi.json HTTP/1.1\r\nif-none-match: {etag}");
     let (not_modified, body) = send_raw(&server, &conditional_request);
     assert!(body.is_empty() && not_modified.starts_with("http/1.1 304"), "{not_modified}");
-    assert!(not_modified.contains(&format!("etag: {etag}")) && !not_modified.contains("content-length"), "{not_modified}");
+    assert!(
+        not_modified.contains(&format!("etag: {etag}")) && !not_modified.contains("content-length"),
+        "{not_modified}"
+    );
 }
 
 #[test]

@@ -66,12 +66,22 @@ async fn killed_restore_keeps_valid_database_and_retry_succeeds() {
         let restore = ["restore", "--replace", &file];
         kill_when(destination.spawn(&restore, &[PASSPHRASE_ENV]), || has_entry(&dir, name));
         assert!(destination.path().join("cp.db").exists(), "{name}: there is always a database");
-        let organisations = query_count(&destination.database_url(), "SELECT COUNT(*) AS n FROM organisations").await;
+        let organisations =
+            query_count(&destination.database_url(), "SELECT COUNT(*) AS n FROM organisations")
+                .await;
         assert!(organisations <= 1, "{name}");
 
         destination.run_ok(&restore);
-        assert_eq!(query_count(&destination.database_url(), "SELECT COUNT(*) AS n FROM organisations").await, 1);
-        assert_eq!(destination.read_key("wrapping.key").trim(), installation.read_key("wrapping.key").trim(), "{name}");
+        assert_eq!(
+            query_count(&destination.database_url(), "SELECT COUNT(*) AS n FROM organisations")
+                .await,
+            1
+        );
+        assert_eq!(
+            destination.read_key("wrapping.key").trim(),
+            installation.read_key("wrapping.key").trim(),
+            "{name}"
+        );
         assert_eq!(destination.serve(&[]).get("/ready").0, 200, "{name}");
     }
 }

@@ -1,7 +1,7 @@
 //! Tests that log targets are stable, and that a broken or blocked standard error can't crash or
 //! stall the process.
 
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::File;
 use std::io::{Read, Write};
@@ -27,7 +27,10 @@ fn log_targets_are_backward_compatible() {
     let level = "log.level=warn,hyperverge_control_plane=info,hyperverge_control_plane::api=debug";
     let mut server = installation.serve(&["--set", level]);
     assert_eq!(server.get("/api/v1/monitors").0, 401);
-    assert_eq!(server.wait_for_log("answered")["target"], "hyperverge_control_plane::api::exchange");
+    assert_eq!(
+        server.wait_for_log("answered")["target"],
+        "hyperverge_control_plane::api::exchange"
+    );
     server.signal(Signal::TERM);
     assert_eq!(server.wait_for_log("stopped")["target"], "hyperverge_control_plane::app");
 }

@@ -4,7 +4,7 @@
 //! `make test` kills the notifier a few times. `make campaign NAME=notifications` kills it
 //! `HYPERVERGE_TEST_KILLS` times.
 
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{
@@ -55,7 +55,11 @@ fn notice(number: usize) -> Notice {
     }
 }
 
-async fn insert_channel(store: &Store, installation: &TestInstallation, url: String) -> (OrganisationId, ChannelId) {
+async fn insert_channel(
+    store: &Store,
+    installation: &TestInstallation,
+    url: String,
+) -> (OrganisationId, ChannelId) {
     let (_, keys) = installation.generate_keys(&installation.database_url()).await;
     let organisation = clock::new_id();
     let id = clock::new_id();
@@ -90,7 +94,8 @@ async fn enqueue(
     (organisation_id, channel_id): (OrganisationId, ChannelId),
     numbers: std::ops::Range<usize>,
 ) {
-    const EXPIRE_LEASES_SQL: &str = "UPDATE deliveries SET lease_until = 0 WHERE lease_until IS NOT NULL";
+    const EXPIRE_LEASES_SQL: &str =
+        "UPDATE deliveries SET lease_until = 0 WHERE lease_until IS NOT NULL";
     let mut tx = store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     tx.execute(EXPIRE_LEASES_SQL, params![]).await.unwrap();
@@ -105,7 +110,12 @@ async fn enqueue(
 }
 
 fn start_notifier(installation: &TestInstallation) -> ServerProcess {
-    installation.serve(&["--roles", "notifier", "--set=egress.allow=127.0.0.0/8", "--set=log.level=info"])
+    installation.serve(&[
+        "--roles",
+        "notifier",
+        "--set=egress.allow=127.0.0.0/8",
+        "--set=log.level=info",
+    ])
 }
 
 /// Counts how often each notification ID was received, skipping the first `offset` requests.
@@ -131,7 +141,8 @@ async fn count_duplicates_after_kills(kills: usize, queue_len: usize) -> usize {
     let mut enqueued = 0;
     for _ in 0..kills {
         let mut tx = store.read().await.unwrap();
-        let pending = usize::try_from(deliveries::count_pending_and_dead(&mut tx).await.unwrap().0).unwrap();
+        let pending =
+            usize::try_from(deliveries::count_pending_and_dead(&mut tx).await.unwrap().0).unwrap();
         drop(tx);
         let shortfall = queue_len.saturating_sub(pending);
         enqueue(&store, channel, enqueued..enqueued + shortfall).await;
@@ -159,7 +170,9 @@ async fn count_duplicates_after_kills(kills: usize, queue_len: usize) -> usize {
         tokio::task::yield_now().await;
     }
     let duplicates = receiver.count(|_| true) - enqueued;
-    println!("{kills} kills, {queue_len} waiting at each: {enqueued} arrived, {duplicates} of them again");
+    println!(
+        "{kills} kills, {queue_len} waiting at each: {enqueued} arrived, {duplicates} of them again"
+    );
     duplicates
 }
 

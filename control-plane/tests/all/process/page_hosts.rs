@@ -32,7 +32,9 @@ fn custom_domain_cannot_shadow_control_plane_routes() {
 
     let server = site.serve(&[]);
     let visitor = wait_for_page(&server, &format!("{}.:4000", HOST.to_uppercase()));
-    for path in [&ping_path, "/ready", "/live", "/metrics", "/ui/", "/status/shop", "/monitors.json"] {
+    for path in
+        [&ping_path, "/ready", "/live", "/metrics", "/ui/", "/status/shop", "/monitors.json"]
+    {
         assert_eq!(visitor.get(path).status, 200, "{path}");
     }
     assert_eq!(visitor.get("/acknowledge/old").status, server.get("/acknowledge/old").0);

@@ -61,13 +61,19 @@ fn invalid_tokens_are_rate_limited_by_address() {
 
     let client_from = |address| server.client().with_header("x-forwarded-for", address);
     let flooding_client = client_from("192.0.2.1");
-    send_until_rate_limited(|n| flooding_client.with_token(&format!("hv_{n:042}A")).get("/api/v1/monitors"));
-    send_until_rate_limited(|n| flooding_client.with_token(&format!("a.b.{n}")).get("/api/v1/openapi.json"));
+    send_until_rate_limited(|n| {
+        flooding_client.with_token(&format!("hv_{n:042}A")).get("/api/v1/monitors")
+    });
+    send_until_rate_limited(|n| {
+        flooding_client.with_token(&format!("a.b.{n}")).get("/api/v1/openapi.json")
+    });
     send_until_rate_limited(|n| flooding_client.get(&format!("/ping/unknown-{n}")));
 
     assert_eq!(flooding_client.with_token(&valid_token).get("/api/v1/monitors").status, 200);
     assert_eq!(client_from("192.0.2.2").get("/api/v1/monitors").status, 401);
-    for path in [&ping_path, &format!("{ping_path}/fail"), "/ready", "/live", "/status/shop", "/ui/"] {
+    for path in
+        [&ping_path, &format!("{ping_path}/fail"), "/ready", "/live", "/status/shop", "/ui/"]
+    {
         assert!((0..15).all(|_| flooding_client.get(path).status == 200), "{path}");
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::process::tls::{TlsFiles, is_ready};
 use crate::support::certificates::self_signed;
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use rustix::process::Signal;
 use std::path::PathBuf;
 
@@ -49,7 +49,10 @@ fn reload_applies_changes_and_lists_restart_only_keys() {
 fn invalid_configuration_is_not_applied() {
     let installation = TestInstallation::new();
     let mut server = serve_with_config(&installation, "[limits]\nbody_bytes = 20000\n", &[]);
-    write_config(&installation, "[limits]\nbody_bytes = 30000\n[egress]\nallow = [\"10.0.0.0/99\"]\n");
+    write_config(
+        &installation,
+        "[limits]\nbody_bytes = 30000\n[egress]\nallow = [\"10.0.0.0/99\"]\n",
+    );
     server.signal(Signal::HUP);
     let line = server.wait_for_log(RELOAD_FAILED_MESSAGE);
     let error = line["error"].as_str().unwrap();

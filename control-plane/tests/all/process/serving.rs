@@ -40,7 +40,8 @@ fn replica_with_different_keys_fails_to_start() {
     let installation = TestInstallation::new();
     let first = installation.serve(&[]);
     let other_keys_dir = installation.path().join("others").display().to_string();
-    let rejected = installation.run(&["serve", "--set", &format!("keys.dir={other_keys_dir}")], &[], "");
+    let rejected =
+        installation.run(&["serve", "--set", &format!("keys.dir={other_keys_dir}")], &[], "");
     assert_eq!(rejected.code, Some(1), "{rejected:?}");
     assert!(rejected.stderr.contains("link.pem: is missing"), "{rejected:?}");
 

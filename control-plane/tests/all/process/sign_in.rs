@@ -1,6 +1,6 @@
 //! Tests for signing in through a reverse proxy, including across reloads and restarts.
 
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use rustix::process::Signal;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -9,7 +9,13 @@ const PASSWORD: &str = "correct horse battery";
 const OWNER_IP: &str = "192.0.2.1";
 
 /// Posts credentials as if forwarded by a proxy for `client`, and returns the status code.
-fn post_credentials(server: &ServerProcess, path: &str, client: &str, email: &str, password: &str) -> u16 {
+fn post_credentials(
+    server: &ServerProcess,
+    path: &str,
+    client: &str,
+    email: &str,
+    password: &str,
+) -> u16 {
     let body = format!(r#"{{"email":"{email}","password":"{password}"}}"#);
     let mut stream = TcpStream::connect(server.address).unwrap();
     write!(
@@ -41,10 +47,14 @@ fn serve(installation: &TestInstallation) -> ServerProcess {
 #[test]
 fn known_address_bypasses_lockout_after_restart() {
     let installation = TestInstallation::new();
-    let sign_in =
-        |server: &ServerProcess| post_credentials(server, "/auth/login", OWNER_IP, "ann@example.com", PASSWORD);
+    let sign_in = |server: &ServerProcess| {
+        post_credentials(server, "/auth/login", OWNER_IP, "ann@example.com", PASSWORD)
+    };
     let server = serve(&installation);
-    assert_eq!(post_credentials(&server, "/auth/register", OWNER_IP, "ann@example.com", PASSWORD), 201);
+    assert_eq!(
+        post_credentials(&server, "/auth/register", OWNER_IP, "ann@example.com", PASSWORD),
+        201
+    );
     assert_eq!(sign_in(&server), 200);
     server.signal(Signal::TERM);
     assert_eq!(server.wait_for_exit().0, Some(0));
@@ -74,7 +84,10 @@ fn reload_updates_trusted_proxies() {
 fn owner_recovery_works_while_server_runs() {
     let installation = TestInstallation::new();
     let server = serve(&installation);
-    assert_eq!(post_credentials(&server, "/auth/register", OWNER_IP, "ann@example.com", PASSWORD), 201);
+    assert_eq!(
+        post_credentials(&server, "/auth/register", OWNER_IP, "ann@example.com", PASSWORD),
+        201
+    );
 
     // Bind without listening, so that connections are refused and no other process can take the
     // port.
@@ -87,7 +100,10 @@ fn owner_recovery_works_while_server_runs() {
     let recover = ["people", "recover", "Ann@example.com"];
     let recovered = installation.run(&recover, &environment, "a new pass phrase\n");
     assert!(recovered.stdout.contains("warning: the mail"), "{recovered:?}");
-    assert_eq!(post_credentials(&server, "/auth/login", OWNER_IP, "ann@example.com", "a new pass phrase"), 200);
+    assert_eq!(
+        post_credentials(&server, "/auth/login", OWNER_IP, "ann@example.com", "a new pass phrase"),
+        200
+    );
 
     let link = ["people", "link", "ann@example.com", "--subject", "-17"];
     assert!(installation.run(&link, &environment, "").stderr.contains("names no provider"));

@@ -1,7 +1,7 @@
 //! Tests for the server's TLS certificate and for `healthcheck` over TLS.
 
 use crate::support::certificates::self_signed;
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use rcgen::{CertificateParams, CertifiedKey, KeyPair};
 use rustls_pki_types::CertificateDer;
 use std::io::{Read, Write};
@@ -17,7 +17,10 @@ pub(crate) struct TlsFiles {
 
 impl TlsFiles {
     pub(crate) fn new(installation: &TestInstallation) -> Self {
-        Self { cert: installation.path().join("cert.pem"), key: installation.path().join("key.pem") }
+        Self {
+            cert: installation.path().join("cert.pem"),
+            key: installation.path().join("key.pem"),
+        }
     }
 
     pub(crate) fn flags(&self) -> [String; 2] {
@@ -69,7 +72,10 @@ fn tls_listener_serves_https_and_rejects_plaintext() {
     let [cert, key] = files.flags();
 
     let missing_key = installation.run(&["serve", &cert], &[], "");
-    assert!(missing_key.stderr.contains("server.tls_key must be set together, or neither"), "{missing_key:?}");
+    assert!(
+        missing_key.stderr.contains("server.tls_key must be set together, or neither"),
+        "{missing_key:?}"
+    );
     let swapped = format!("--set=server.tls_key={}", files.cert.display());
     let rejected = installation.run(&["serve", &cert, &swapped], &[], "");
     assert!(rejected.stderr.contains("cert.pem: holds no private key"), "{rejected:?}");

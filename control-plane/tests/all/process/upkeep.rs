@@ -1,6 +1,6 @@
 //! Tests that erasing deleted data from the database file resumes after SIGKILL.
 
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use hyperverge_test_servers::legacy_db::LegacyDatabase;
 use rustix::process::Signal;
 use sqlx::sqlite::SqliteAutoVacuum;
@@ -16,7 +16,10 @@ async fn erase_position(database: &mut LegacyDatabase) -> Option<i64> {
     sqlx::query_scalar(sql).fetch_optional(&mut database.connection).await.unwrap_or(Some(0))
 }
 
-async fn wait_until(database: &mut LegacyDatabase, condition: impl Fn(Option<i64>) -> bool) -> Option<i64> {
+async fn wait_until(
+    database: &mut LegacyDatabase,
+    condition: impl Fn(Option<i64>) -> bool,
+) -> Option<i64> {
     let mut interval = tokio::time::interval(Duration::from_millis(5));
     let poll = async {
         loop {
@@ -40,7 +43,8 @@ async fn erasure_resumes_after_kill() {
     for _ in 0..2 {
         let before = erase_position(&mut database).await;
         let server = ServerProcess::spawn(installation.command(&["serve"]));
-        let position_at_kill = wait_until(&mut database, |current| current > before || current.is_none()).await;
+        let position_at_kill =
+            wait_until(&mut database, |current| current > before || current.is_none()).await;
         server.signal(Signal::KILL);
         server.wait_for_exit();
         assert!(position_at_kill.is_some(), "it was done before it could be killed");
@@ -51,7 +55,12 @@ async fn erasure_resumes_after_kill() {
     wait_until(&mut database, |current| current.is_none()).await;
     server.signal(Signal::TERM);
     assert_eq!(server.wait_for_exit().0, Some(0));
-    assert_eq!(database.secret_locations().await.len(), 0, "{:?}", database.secret_locations().await);
+    assert_eq!(
+        database.secret_locations().await.len(),
+        0,
+        "{:?}",
+        database.secret_locations().await
+    );
     assert_eq!(database.query_string("PRAGMA integrity_check").await, "ok");
     assert!(database.rows().await == rows, "rows have changed");
 }

@@ -1,6 +1,6 @@
 //! Tests for the watchdog heartbeat sent by a running control plane.
 
-use crate::support::program::{TestInstallation, ServerProcess};
+use crate::support::program::{ServerProcess, TestInstallation};
 use hyperverge_test_servers::receiver::MockReceiver;
 use std::time::Duration;
 

@@ -3,11 +3,11 @@
 
 mod payloads;
 
-use crate::support::client::{RawResponse, Client, TestSite};
+use crate::support::client::{Client, RawResponse, TestSite};
 use crate::support::program::{ServerProcess, with_ulimit};
 use hyperverge_control_base::clock;
-use serde_json::{Value, json};
 use payloads::Payload;
+use serde_json::{Value, json};
 use std::io::Write;
 use std::net::TcpStream;
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -55,7 +55,10 @@ fn assert_ready_during<T>(server: &ServerProcess, name: &str, work: impl FnOnce(
 }
 
 /// Sends each request from its own thread.
-fn send_concurrently(clients: &[Client], send: impl Fn(&Client) -> RawResponse + Sync) -> Vec<RawResponse> {
+fn send_concurrently(
+    clients: &[Client],
+    send: impl Fn(&Client) -> RawResponse + Sync,
+) -> Vec<RawResponse> {
     scope(|scope| {
         let threads: Vec<_> = clients.iter().map(|client| scope.spawn(|| send(client))).collect();
         threads.into_iter().map(|thread| thread.join().unwrap()).collect()
@@ -76,13 +79,18 @@ fn assert_survives(payloads: Vec<Payload>, clients_per_org: usize, monitor_count
         owner.post(APPLY_PATH, &json!({ "source": "old", "resources": resources })).json();
         // Use an API token, because an access token would expire during a full-size run.
         let token = owner.post("/api/v1/api-tokens", &json!({ "name": "bulk", "role": "editor" }));
-        clients.extend(vec![owner.with_token(token.json()["token"].as_str().unwrap()); clients_per_org]);
+        clients.extend(vec![
+            owner.with_token(token.json()["token"].as_str().unwrap());
+            clients_per_org
+        ]);
     }
 
     for Payload { name, method, path, encoding, body, statuses } in payloads {
-        let send =
-            |client: &Client| client.with_header("content-encoding", encoding).send(method, path, &body);
-        let mut responses = assert_ready_during(&server, &name, || send_concurrently(&clients, send));
+        let send = |client: &Client| {
+            client.with_header("content-encoding", encoding).send(method, path, &body)
+        };
+        let mut responses =
+            assert_ready_during(&server, &name, || send_concurrently(&clients, send));
         responses.retain(|response| response.status != 429);
         assert!(!responses.is_empty(), "{name}: none was admitted");
         for RawResponse { status, body, .. } in responses {
@@ -112,8 +120,9 @@ fn server_stays_ready_during_large_valid_apply() {
     let owner = site.create_organisation(&server, "first");
     // This is the largest body that a debug build can apply within the request timeout.
     let body = payloads::valid_monitors(pick_size(1 << 20, 6 << 20));
-    let response =
-        assert_ready_during(&server, "valid monitors", || owner.send("POST", APPLY_PATH, body.as_bytes()));
+    let response = assert_ready_during(&server, "valid monitors", || {
+        owner.send("POST", APPLY_PATH, body.as_bytes())
+    });
     let result = response.json();
     assert_eq!(result["applied"], true);
     let items = result["items"].as_array().unwrap();
@@ -130,7 +139,8 @@ fn apply_limits_resource_and_error_counts() {
         owner.post(APPLY_PATH, &json!({ "source": "a", "resources": resources }))
     };
     let repeat_kind = |kind: &str, count| vec![json!({ "kind": kind }); count];
-    let tiny_resources = format!(r#"{{"source":"a","resources":[{}0]}}"#, r#"{"a":0},"#.repeat(1_500_000));
+    let tiny_resources =
+        format!(r#"{{"source":"a","resources":[{}0]}}"#, r#"{"a":0},"#.repeat(1_500_000));
     for (response, rule) in [
         (owner.send("POST", APPLY_PATH, tiny_resources.as_bytes()), "at most 16000 resources"),
         (apply(repeat_kind("Monitor", 10_001)), "at most 10000 of the kind Monitor"),
@@ -161,7 +171,8 @@ fn stalled_anonymous_uploads_do_not_starve_authenticated_requests() {
         stream
     };
 
-    let uploads: Vec<_> = assert_ready_during(&server, "uploads", || (0..600).map(upload).collect());
+    let uploads: Vec<_> =
+        assert_ready_during(&server, "uploads", || (0..600).map(upload).collect());
     let body = payloads::valid_monitors(200_000);
     assert_eq!(owner.send("POST", APPLY_PATH, body.as_bytes()).status, 200);
     assert!(!server.get("/metrics").1.contains("limited_total{limit=\"memory\"} 0\n"));

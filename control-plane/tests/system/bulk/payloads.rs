@@ -44,7 +44,10 @@ fn heavy_fields(bytes: usize) -> Vec<(&'static str, String)> {
             format!("\"labels\":{{{}}}", join_items(VALUE_COUNT, |n| format!("\"!{n}\":\"\""))),
         ),
         ("wrong regions", format!("\"regions\":[{}]", join_items(VALUE_COUNT, |_| "\"!\"".into()))),
-        ("assertions", format!("\"assert\":[{}]", join_items(VALUE_COUNT, |n| format!("\"{n} > 1\"")))),
+        (
+            "assertions",
+            format!("\"assert\":[{}]", join_items(VALUE_COUNT, |n| format!("\"{n} > 1\""))),
+        ),
         ("long field names", join_items(40, |n| format!("\"{}{n}\":0", "a.".repeat(500)))),
         ("JSON in a text", format!("\"http\":{{\"method\":\"POST\",\"body\":{text}}}")),
     ]
@@ -66,7 +69,11 @@ pub(super) fn apply_payloads(bytes: usize) -> Vec<Payload> {
     let mut bodies: Vec<(&str, String, &[u16])> = vec![
         ("tiny items", request(fill_with(bytes, unlimited, |_| "0".into())), &[422]),
         ("tiny resources", request(fill_with(bytes, unlimited, |_| r#"{"a":0}"#.into())), &[422]),
-        ("one deep resource", request(format!("{{\"a\":[{}]}}", nested_objects(bytes / 500))), &[422]),
+        (
+            "one deep resource",
+            request(format!("{{\"a\":[{}]}}", nested_objects(bytes / 500))),
+            &[422],
+        ),
         ("one wide resource", request(format!("{{{}}}", many_fields())), &[422]),
         ("wide request", format!("{{{}}}", many_fields()), &[413]),
         ("endless nesting", request("[".repeat(bytes)), &[400]),
@@ -78,7 +85,11 @@ pub(super) fn apply_payloads(bytes: usize) -> Vec<Payload> {
     let headers = join_items(60, |n| format!("\"X-Field-{n}\":\"{}\"", "v".repeat(16)));
     let valid = format!(r#""labels":{{{labels}}},"http":{{"headers":{{{headers}}}}}"#);
     for (name, fields) in heavy_fields(1 << 19).into_iter().chain([("small valid values", valid)]) {
-        bodies.push((name, request(fill_with(bytes, 10_000, |n| monitor_json(n, &fields))), &[200]));
+        bodies.push((
+            name,
+            request(fill_with(bytes, 10_000, |n| monitor_json(n, &fields))),
+            &[200],
+        ));
     }
 
     let to_payload = |(name, body, statuses): (&str, String, _)| {
@@ -92,7 +103,11 @@ pub(super) fn apply_payloads(bytes: usize) -> Vec<Payload> {
     let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
     gzip.write_all(&payloads[1].body).unwrap();
     let body = gzip.finish().unwrap();
-    payloads.push(Payload { encoding: "gzip", body, ..to_payload(("compressed", String::new(), &[422])) });
+    payloads.push(Payload {
+        encoding: "gzip",
+        body,
+        ..to_payload(("compressed", String::new(), &[422]))
+    });
     payloads
 }
 

@@ -1,7 +1,7 @@
 //! Validates the expressions in `assert` and `measure`.
 
 use super::Problems;
-use crate::expression::{Expression, CompileError};
+use crate::expression::{CompileError, Expression};
 use crate::limits::{MAX_ASSERTIONS, MAX_MEASUREMENTS, MAX_NAME_BYTES};
 use crate::monitor::{Kind, MonitorSpec};
 use crate::placeholders::UUID;
@@ -25,14 +25,23 @@ impl Scope<'_> {
         self.check_parsed(Expression::parse_value(source, self.kind), field, problems);
     }
 
-    fn check_parsed(&self, parsed: Result<Expression, CompileError>, field: &str, problems: &mut Problems) {
+    fn check_parsed(
+        &self,
+        parsed: Result<Expression, CompileError>,
+        field: &str,
+        problems: &mut Problems,
+    ) {
         let expression = match parsed {
             Ok(expression) => expression,
             Err(error) => return problems.require(false, field, error.to_string()),
         };
         problems.charge_patterns(field, &expression.patterns());
         if let Some(name) = expression.value_names().find(|name| !self.values.contains(name)) {
-            problems.require(false, field, format!("uses values.{name}, which no earlier step takes"));
+            problems.require(
+                false,
+                field,
+                format!("uses values.{name}, which no earlier step takes"),
+            );
         }
     }
 }
@@ -57,12 +66,20 @@ fn check_measure(spec: &MonitorSpec, scope: &Scope<'_>, problems: &mut Problems)
         return problems.require(false, "measure", "must be absent unless kind is http or flow");
     }
 
-    problems.require(spec.measure.len() <= MAX_MEASUREMENTS, "measure", "must be at most 8 numbers");
+    problems.require(
+        spec.measure.len() <= MAX_MEASUREMENTS,
+        "measure",
+        "must be at most 8 numbers",
+    );
     for (name, source) in spec.measure.iter().take(MAX_MEASUREMENTS) {
         let field = format!("measure.{name}");
         let is_valid_name = (1..=MAX_NAME_BYTES).contains(&name.len())
             && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"_-.".contains(&b));
-        problems.require(is_valid_name, &field, "must have a name of 1 to 63 letters, digits, _, - and .");
+        problems.require(
+            is_valid_name,
+            &field,
+            "must have a name of 1 to 63 letters, digits, _, - and .",
+        );
         scope.check_value(source, &field, problems);
     }
 }

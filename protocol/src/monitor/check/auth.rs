@@ -33,8 +33,13 @@ pub(crate) fn check(
         }
     }
 
-    let has_authorization_header = headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
-    problems.require(!has_authorization_header, path, format!("must be absent when {headers_field} hold Authorization"));
+    let has_authorization_header =
+        headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
+    problems.require(
+        !has_authorization_header,
+        path,
+        format!("must be absent when {headers_field} hold Authorization"),
+    );
 }
 
 fn is_valid_credential(text: &str) -> bool {
@@ -47,7 +52,11 @@ fn check_login(login: &Basic, path: &str, problems: &mut Problems) {
         &format!("{path}.username"),
         format!("{INVALID_TEXT_MESSAGE} or a colon"),
     );
-    problems.require(is_valid_credential(&login.password), &format!("{path}.password"), INVALID_TEXT_MESSAGE);
+    problems.require(
+        is_valid_credential(&login.password),
+        &format!("{path}.password"),
+        INVALID_TEXT_MESSAGE,
+    );
 }
 
 fn check_required(fields: [(&str, Option<&String>); 3], path: &str, problems: &mut Problems) {
@@ -65,7 +74,11 @@ fn check_oauth2_client(client: &Oauth2, path: &str, problems: &mut Problems) {
         ("audience", client.audience.as_ref()),
     ];
     check_required(fields, path, problems);
-    problems.require(is_valid_credential(&client.scopes.join(" ")), &format!("{path}.scopes"), INVALID_TEXT_MESSAGE);
+    problems.require(
+        is_valid_credential(&client.scopes.join(" ")),
+        &format!("{path}.scopes"),
+        INVALID_TEXT_MESSAGE,
+    );
 }
 
 fn check_aws_keys(keys: &AwsSigv4, path: &str, problems: &mut Problems) {
@@ -81,6 +94,10 @@ fn check_aws_keys(keys: &AwsSigv4, path: &str, problems: &mut Problems) {
     {
         let is_valid = (1..=MAX_NAME_BYTES).contains(&value.len())
             && value.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
-        problems.require(is_valid, &format!("{path}.{name}"), format!("must be a name such as {example}"));
+        problems.require(
+            is_valid,
+            &format!("{path}.{name}"),
+            format!("must be a name such as {example}"),
+        );
     }
 }

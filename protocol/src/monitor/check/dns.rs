@@ -57,7 +57,11 @@ fn check_server(spec: &MonitorSpec, problems: &mut Problems) {
             Ok(url) => {
                 problems.require(url.scheme() == "https", field, "must be an https URL");
                 let has_query_or_template = url.query().is_some() || server.contains(['{', '}']);
-                problems.require(!has_query_or_template, field, "must be a URL without a query or a template");
+                problems.require(
+                    !has_query_or_template,
+                    field,
+                    "must be a URL without a query or a template",
+                );
                 check_host(&url, field, problems);
                 check_tls_host(&url, field, problems);
             }

@@ -159,7 +159,11 @@ fn check_headers(field: &str, headers: &BTreeMap<String, String>, problems: &mut
             "must be a header name (RFC 9110 token)",
         );
         let name = name.to_ascii_lowercase();
-        problems.require(!seen_names.contains(&name), &field, "must not repeat a header in other letters");
+        problems.require(
+            !seen_names.contains(&name),
+            &field,
+            "must not repeat a header in other letters",
+        );
         seen_names.push(name);
         problems.check_pattern(&field, pattern);
     }

@@ -2,7 +2,7 @@
 
 use super::target::check_tls_host;
 use super::{Problems, auth};
-use crate::egress::{EgressViolation, EgressPolicy, ProxyScheme, UrlPrefix, parse_proxy};
+use crate::egress::{EgressPolicy, EgressViolation, ProxyScheme, UrlPrefix, parse_proxy};
 use crate::limits;
 use crate::monitor::{HttpOptions, HttpVersion, Kind, Method, MonitorSpec};
 use crate::placeholders::{BUILT_IN_NAMES, is_built_in};
@@ -11,7 +11,11 @@ use std::collections::BTreeSet;
 
 pub(crate) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let http = &spec.http;
-    problems.require(http.redirects <= limits::MAX_REDIRECTS, "http.redirects", "must be at most 10");
+    problems.require(
+        http.redirects <= limits::MAX_REDIRECTS,
+        "http.redirects",
+        "must be at most 10",
+    );
     check_node_header(http, problems);
     check_headers(http, problems);
     check_version(spec, problems);
@@ -70,7 +74,11 @@ fn check_graphql(http: &HttpOptions, problems: &mut Problems) {
     problems.require(is_within_limit, "http.graphql", "must be at most 65536 bytes as JSON");
     problems.require(http.body.is_none(), "http.graphql", "must be absent beside `http.body`");
     let is_allowed_method = matches!(http.method, Method::Get | Method::Post);
-    problems.require(is_allowed_method, "http.method", "must be POST or absent beside `http.graphql`");
+    problems.require(
+        is_allowed_method,
+        "http.method",
+        "must be POST or absent beside `http.graphql`",
+    );
 }
 
 fn check_placeholders(spec: &MonitorSpec, problems: &mut Problems) {
@@ -78,7 +86,8 @@ fn check_placeholders(spec: &MonitorSpec, problems: &mut Problems) {
         return;
     }
     if let Some(name) = spec.http.placeholders_in(&spec.target).find(|name| !is_built_in(name)) {
-        let message = format!("knows {BUILT_IN_NAMES}, but the request has {{{{{}}}}}", redact_path(name));
+        let message =
+            format!("knows {BUILT_IN_NAMES}, but the request has {{{{{}}}}}", redact_path(name));
         problems.require(false, "http.placeholders", message);
     }
 }
@@ -155,7 +164,8 @@ fn check_headers(http: &HttpOptions, problems: &mut Problems) {
     if http.headers.len() > limits::MAX_HEADERS {
         return problems.require(false, field, "must be at most 64 headers");
     }
-    let total_bytes: usize = http.headers.iter().map(|(name, value)| name.len() + value.len()).sum();
+    let total_bytes: usize =
+        http.headers.iter().map(|(name, value)| name.len() + value.len()).sum();
     if total_bytes > limits::MAX_HEADER_BYTES {
         return problems.require(false, field, "must be at most 16384 bytes together");
     }
@@ -191,7 +201,11 @@ fn check_header(name: &str, value: &str, problems: &mut Problems) {
 fn check_node_header(http: &HttpOptions, problems: &mut Problems) {
     let Some(name) = &http.node_header else { return };
     let is_valid = is_header_name(name) && name.len() <= limits::MAX_NAME_BYTES;
-    problems.require(is_valid, "http.node_header", "must be the name of a header, such as X-Served-By");
+    problems.require(
+        is_valid,
+        "http.node_header",
+        "must be the name of a header, such as X-Served-By",
+    );
     let message = "must not be Set-Cookie, because notifications would show the cookie";
     problems.require(!name.eq_ignore_ascii_case("set-cookie"), "http.node_header", message);
 }

@@ -6,7 +6,11 @@ use crate::monitor::MonitorSpec;
 
 pub(crate) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let icmp = &spec.icmp;
-    problems.require((1..=limits::MAX_PACKETS).contains(&icmp.packets), "icmp.packets", "must be 1 to 100");
+    problems.require(
+        (1..=limits::MAX_PACKETS).contains(&icmp.packets),
+        "icmp.packets",
+        "must be 1 to 100",
+    );
     problems.require(
         (limits::SPACING_MIN..=limits::SPACING_MAX).contains(&icmp.spacing.0),
         "icmp.spacing",
@@ -43,6 +47,10 @@ pub(crate) fn check(spec: &MonitorSpec, problems: &mut Problems) {
             field,
             format!("must be at most the timeout ({})", spec.timeout()),
         );
-        problems.require(icmp.packets >= 2, field, "must be absent unless icmp.packets is at least 2");
+        problems.require(
+            icmp.packets >= 2,
+            field,
+            "must be absent unless icmp.packets is at least 2",
+        );
     }
 }

@@ -61,7 +61,9 @@ pub(super) fn depends_on_invalid_field(field: &str, problems: &[FieldProblem]) -
     let has_error = |name: &str| problems.iter().any(|problem| problem.field.starts_with(name));
     let is_under_any = |names: &[&str]| names.iter().any(|name| field.starts_with(name));
     (has_error("kind") && is_under_any(&Kind::ALL.map(Kind::as_str)))
-        || DEPENDENT_FIELDS.iter().any(|(dependency, dependents)| is_under_any(dependents) && has_error(dependency))
+        || DEPENDENT_FIELDS
+            .iter()
+            .any(|(dependency, dependents)| is_under_any(dependents) && has_error(dependency))
 }
 
 /// Collects a monitor's validation errors.
@@ -169,7 +171,8 @@ fn check_policy(spec: &MonitorSpec, problems: &mut Problems) {
     );
 
     if let Quorum::Count(count) = policy.quorum {
-        let region_count = if spec.runs_in_all_regions() { limits::MAX_REGIONS } else { spec.regions.len() };
+        let region_count =
+            if spec.runs_in_all_regions() { limits::MAX_REGIONS } else { spec.regions.len() };
         problems.require(
             count >= 1 && count as usize <= region_count,
             "policy.quorum",
@@ -181,7 +184,8 @@ fn check_policy(spec: &MonitorSpec, problems: &mut Problems) {
 fn check_runbook(spec: &MonitorSpec, problems: &mut Problems) {
     let Some(link) = &spec.runbook else { return };
     let url = url::Url::parse(link).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    let is_valid_text = link.len() <= limits::MAX_TARGET_BYTES && !link.chars().any(char::is_control);
+    let is_valid_text =
+        link.len() <= limits::MAX_TARGET_BYTES && !link.chars().any(char::is_control);
     problems.require(
         is_valid_text && url.is_some(),
         "runbook",

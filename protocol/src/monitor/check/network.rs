@@ -1,7 +1,7 @@
 //! Validates the `network` section.
 
 use super::Problems;
-use crate::egress::{self, EgressViolation, EgressPolicy};
+use crate::egress::{self, EgressPolicy, EgressViolation};
 use crate::limits;
 use crate::monitor::{Family, Kind, MonitorSpec};
 use std::net::IpAddr;
@@ -53,9 +53,11 @@ fn check_family(spec: &MonitorSpec, problems: &mut Problems) {
     let uses_host_address = spec.network.addresses.is_empty();
     let http = (spec.kind == Kind::Http).then_some(&spec.http);
     let proxy = http.and_then(|http| http.proxy.as_deref());
-    let server = if spec.kind == Kind::Dns && uses_host_address { spec.dns.server.as_deref() } else { None };
+    let server =
+        if spec.kind == Kind::Dns && uses_host_address { spec.dns.server.as_deref() } else { None };
     // The agent does not connect to the target directly when it uses a proxy or runs a DNS check.
-    let target = (uses_host_address && proxy.is_none() && spec.kind != Kind::Dns).then_some(&*spec.target);
+    let target =
+        (uses_host_address && proxy.is_none() && spec.kind != Kind::Dns).then_some(&*spec.target);
     let proxy_url = |text| egress::parse_proxy(text).ok().map(|proxy| proxy.url);
 
     for (field, url) in [

@@ -4,7 +4,7 @@
 //! of 10,000 monitors in memory.
 
 use super::Problems;
-use crate::limits::{MAX_PATTERNS, MAX_TOTAL_PATTERN_BYTES, MAX_TOTAL_COMPILED_PATTERN_BYTES};
+use crate::limits::{MAX_PATTERNS, MAX_TOTAL_COMPILED_PATTERN_BYTES, MAX_TOTAL_PATTERN_BYTES};
 use crate::pattern::Pattern;
 
 /// The resources used by the patterns validated so far.
@@ -45,7 +45,8 @@ impl Problems {
         let usage = &mut self.pattern_usage;
         usage.count += patterns.len();
         usage.source_bytes += patterns.iter().map(|pattern| pattern.source_bytes()).sum::<usize>();
-        usage.compiled_bytes += patterns.iter().map(|pattern| pattern.compiled_bytes()).sum::<usize>();
+        usage.compiled_bytes +=
+            patterns.iter().map(|pattern| pattern.compiled_bytes()).sum::<usize>();
 
         let is_within_budget = self.pattern_usage.is_within_budget();
         self.require(

@@ -15,7 +15,9 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
         TargetFormat::WebsocketUrl if !has_websocket_scheme(&spec.target) => {
             problems.require(false, "target", "must be a URL such as wss://example.com/socket");
         }
-        TargetFormat::Url | TargetFormat::WebsocketUrl => check_url(&target_http_url(spec), "target", problems),
+        TargetFormat::Url | TargetFormat::WebsocketUrl => {
+            check_url(&target_http_url(spec), "target", problems)
+        }
         TargetFormat::Host(port) => check_endpoint(spec, port, problems),
         // The name is only looked up and never connected to, so the egress rules do not apply.
         TargetFormat::LookupName => {}
@@ -55,8 +57,12 @@ fn target_http_url(spec: &MonitorSpec) -> String {
 fn check_endpoint(spec: &MonitorSpec, port: PortRequirement, problems: &mut Problems) {
     if spec.target.contains("://") {
         let message = match port {
-            PortRequirement::Required => "must be a host and a port, such as example.com:443, not a URL",
-            PortRequirement::Optional | PortRequirement::Forbidden => "must be a host, such as example.com, not a URL",
+            PortRequirement::Required => {
+                "must be a host and a port, such as example.com:443, not a URL"
+            }
+            PortRequirement::Optional | PortRequirement::Forbidden => {
+                "must be a host, such as example.com, not a URL"
+            }
         };
         return problems.require(false, "target", message);
     }

@@ -11,7 +11,8 @@ pub(crate) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     }
 
     let starttls_steps = steps.iter().filter(|step| **step == Step::Starttls).count();
-    let handshake_count = usize::from(spec.tcp.tls) + usize::from(spec.tls.starttls.is_some()) + starttls_steps;
+    let handshake_count =
+        usize::from(spec.tcp.tls) + usize::from(spec.tls.starttls.is_some()) + starttls_steps;
     problems.require(
         handshake_count <= 1,
         "tcp",

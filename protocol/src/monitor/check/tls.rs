@@ -18,7 +18,8 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     check_pins(tls, problems);
     if let Some(name) = &tls.server_name {
         let endpoint = egress::parse_endpoint(name).ok().filter(|endpoint| endpoint.port.is_none());
-        let is_valid_host = endpoint.is_some_and(|endpoint| endpoint.url.host().is_some_and(|host| is_tls_host(&host)));
+        let is_valid_host = endpoint
+            .is_some_and(|endpoint| endpoint.url.host().is_some_and(|host| is_tls_host(&host)));
         problems.require(
             name.len() <= limits::MAX_HOST_BYTES && is_valid_host,
             "tls.server_name",

@@ -33,8 +33,10 @@ impl Auth {
         first.into_iter().chain(second).map(String::as_str)
     }
 
-#[deprecated(note = "renamed to `templates`")]
-pub fn texts(&self) -> impl Iterator<Item = &str> { self.templates() }
+    #[deprecated(note = "renamed to `templates`")]
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        self.templates()
+    }
 
     /// Returns a copy with each `{{name}}` in [`Self::templates`] replaced by `lookup(name)`.
     #[must_use]
@@ -49,8 +51,10 @@ pub fn texts(&self) -> impl Iterator<Item = &str> { self.templates() }
         }
     }
 
-#[deprecated(note = "renamed to `expand_placeholders`")]
-pub fn filled(&self, lookup: impl Fn(&str) -> String) -> Self { self.expand_placeholders(lookup) }
+    #[deprecated(note = "renamed to `expand_placeholders`")]
+    pub fn filled(&self, lookup: impl Fn(&str) -> String) -> Self {
+        self.expand_placeholders(lookup)
+    }
 }
 
 /// A user name and password.
@@ -73,7 +77,11 @@ pub struct Oauth2 {
     pub client_id: String,
     pub client_secret: String,
     /// The scopes to request, as a list or a space-separated string.
-    #[serde(default, deserialize_with = "deserialize_scopes", skip_serializing_if = "Vec::is_empty")]
+    #[serde(
+        default,
+        deserialize_with = "deserialize_scopes",
+        skip_serializing_if = "Vec::is_empty"
+    )]
     pub scopes: Vec<String>,
     /// The API that the token is intended for. Required by some providers.
     #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]

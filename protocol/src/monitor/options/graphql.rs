@@ -23,10 +23,10 @@ impl Graphql {
         // Escape `{{` in the query so that it is not mistaken for a placeholder.
         let query = json!(self.query).to_string().replace("{{", "{\\u007b");
         if self.variables.is_empty() {
-format!(r#"{{"query":{query}}}"#)
-} else {
-format!(r#"{{"query":{query},"variables":{}}}"#, json!(self.variables))
-}
+            format!(r#"{{"query":{query}}}"#)
+        } else {
+            format!(r#"{{"query":{query},"variables":{}}}"#, json!(self.variables))
+        }
     }
 
     /// Returns every string value in the variables, including nested ones.
@@ -57,8 +57,10 @@ impl HttpOptions {
         Cow::Owned(expanded)
     }
 
-#[deprecated(note = "renamed to `expand_graphql`")]
-pub fn as_sent(&self) -> Cow<'_, Self> { self.expand_graphql() }
+    #[deprecated(note = "renamed to `expand_graphql`")]
+    pub fn as_sent(&self) -> Cow<'_, Self> {
+        self.expand_graphql()
+    }
 }
 
 #[cfg(test)]

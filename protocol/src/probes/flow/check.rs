@@ -1,9 +1,10 @@
 //! Validates flow monitors.
 
-use super::{FlowStep, MAX_FLOW_STEPS, MAX_CAPTURES_PER_STEP, origin};
+use super::{FlowStep, MAX_CAPTURES_PER_STEP, MAX_FLOW_STEPS, origin};
 use crate::egress::parse_url;
 use crate::limits::{
-    MAX_ASSERTIONS, MAX_HEADERS, MAX_NAME_BYTES, MIN_REPEAT_DELAY, MAX_REQUEST_BODY_BYTES, MAX_SEND_BYTES, MAX_TARGET_BYTES,
+    MAX_ASSERTIONS, MAX_HEADERS, MAX_NAME_BYTES, MAX_REQUEST_BODY_BYTES, MAX_SEND_BYTES,
+    MAX_TARGET_BYTES, MIN_REPEAT_DELAY,
 };
 use crate::monitor::check::{assert, auth, http, target};
 use crate::monitor::{Kind, MonitorSpec, Problems};
@@ -13,16 +14,28 @@ use std::collections::BTreeSet;
 
 pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let steps = &spec.flow.steps;
-    problems.require((1..=MAX_FLOW_STEPS).contains(&steps.len()), "flow.steps", "must be 1 to 20 steps");
+    problems.require(
+        (1..=MAX_FLOW_STEPS).contains(&steps.len()),
+        "flow.steps",
+        "must be 1 to 20 steps",
+    );
 
     let mut captured = BTreeSet::from([UUID]);
     for (index, step) in steps.iter().enumerate().take(MAX_FLOW_STEPS) {
         let step_field = format!("flow.steps[{index}]");
-        let is_valid_name =
-            (1..=MAX_NAME_BYTES).contains(&step.name.len()) && !step.name.chars().any(char::is_control);
-        problems.require(is_valid_name, &format!("{step_field}.name"), "must be 1 to 63 bytes on one line");
+        let is_valid_name = (1..=MAX_NAME_BYTES).contains(&step.name.len())
+            && !step.name.chars().any(char::is_control);
+        problems.require(
+            is_valid_name,
+            &format!("{step_field}.name"),
+            "must be 1 to 63 bytes on one line",
+        );
         let is_unique = steps[..index].iter().all(|other| other.name != step.name);
-        problems.require(is_unique, &format!("{step_field}.name"), "must not be the name of an earlier step");
+        problems.require(
+            is_unique,
+            &format!("{step_field}.name"),
+            "must not be the name of an earlier step",
+        );
 
         check_step_url(spec, step, &step_field, problems);
         for name in step.placeholders() {
@@ -45,22 +58,42 @@ fn check_step_url(spec: &MonitorSpec, step: &FlowStep, step_field: &str, problem
     let Some(url) = &step.url else {
         let is_valid_path = step.path.starts_with('/') && step.path.len() <= MAX_TARGET_BYTES;
         let message = "must be a path at the target, such as /login; use `url` for another host";
-        return problems.require(is_valid_path && parse_url(&sample_url).is_ok(), &format!("{step_field}.path"), message);
+        return problems.require(
+            is_valid_path && parse_url(&sample_url).is_ok(),
+            &format!("{step_field}.path"),
+            message,
+        );
     };
 
-    problems.require(step.path.is_empty(), &format!("{step_field}.path"), "must be absent beside `url`");
+    problems.require(
+        step.path.is_empty(),
+        &format!("{step_field}.path"),
+        "must be absent beside `url`",
+    );
     // Forbid placeholders in the host, so that a response cannot control where the step's
     // credentials are sent.
     let message = "must name its host itself, or be one taken value such as {{next}}";
-    problems.require(step.link().is_some() || !origin(url).contains("{{"), &format!("{step_field}.url"), message);
+    problems.require(
+        step.link().is_some() || !origin(url).contains("{{"),
+        &format!("{step_field}.url"),
+        message,
+    );
     target::check_url(&sample_url, &format!("{step_field}.url"), problems);
 }
 
 fn check_request(step: &FlowStep, step_field: &str, problems: &mut Problems) {
     let body_len = step.body.as_ref().map_or(0, String::len);
-    problems.require(body_len <= MAX_REQUEST_BODY_BYTES, &format!("{step_field}.body"), "must be at most 64 KB");
+    problems.require(
+        body_len <= MAX_REQUEST_BODY_BYTES,
+        &format!("{step_field}.body"),
+        "must be at most 64 KB",
+    );
 
-    problems.require(step.headers.len() <= MAX_HEADERS, &format!("{step_field}.headers"), "must be at most 64");
+    problems.require(
+        step.headers.len() <= MAX_HEADERS,
+        &format!("{step_field}.headers"),
+        "must be at most 64",
+    );
     for (name, value) in step.headers.iter().take(MAX_HEADERS) {
         let is_valid = http::is_header_name(name)
             && value.len() <= MAX_SEND_BYTES
@@ -71,7 +104,12 @@ fn check_request(step: &FlowStep, step_field: &str, problems: &mut Problems) {
 
     if let Some(credentials) = &step.auth {
         let expanded = credentials.expand_placeholders(|_| "x".to_owned());
-        auth::check(&expanded, &format!("{step_field}.auth"), ("its headers", &step.headers), problems);
+        auth::check(
+            &expanded,
+            &format!("{step_field}.auth"),
+            ("its headers", &step.headers),
+            problems,
+        );
     }
 }
 
@@ -83,14 +121,24 @@ fn check_polling(spec: &MonitorSpec, step: &FlowStep, step_field: &str, problems
         "must be absent without `until`",
     );
 
-    let is_valid_delay = step.until.is_none() || (MIN_REPEAT_DELAY..spec.timeout().0).contains(&step.pause());
+    let is_valid_delay =
+        step.until.is_none() || (MIN_REPEAT_DELAY..spec.timeout().0).contains(&step.pause());
     let message = format!("must be at least 100ms, and less than the timeout ({})", spec.timeout());
     problems.require(is_valid_delay, &field, message);
 }
 
-fn check_expressions(step: &FlowStep, step_field: &str, captured: &BTreeSet<&str>, problems: &mut Problems) {
+fn check_expressions(
+    step: &FlowStep,
+    step_field: &str,
+    captured: &BTreeSet<&str>,
+    problems: &mut Problems,
+) {
     let scope = assert::Scope { kind: Kind::Http, values: captured };
-    problems.require(step.assert.len() <= MAX_ASSERTIONS, &format!("{step_field}.assert"), "must be at most 16");
+    problems.require(
+        step.assert.len() <= MAX_ASSERTIONS,
+        &format!("{step_field}.assert"),
+        "must be at most 16",
+    );
     for (index, source) in step.assert.iter().enumerate().take(MAX_ASSERTIONS) {
         scope.check_assertion(source, &format!("{step_field}.assert[{index}]"), problems);
     }
@@ -98,7 +146,11 @@ fn check_expressions(step: &FlowStep, step_field: &str, captured: &BTreeSet<&str
         scope.check_assertion(source, &format!("{step_field}.until"), problems);
     }
 
-    problems.require(step.take.len() <= MAX_CAPTURES_PER_STEP, &format!("{step_field}.take"), "must be at most 16 values");
+    problems.require(
+        step.take.len() <= MAX_CAPTURES_PER_STEP,
+        &format!("{step_field}.take"),
+        "must be at most 16 values",
+    );
     for (name, source) in step.take.iter().take(MAX_CAPTURES_PER_STEP) {
         let field = format!("{step_field}.take.{name}");
         let is_valid_name = (1..=MAX_NAME_BYTES).contains(&name.len())

@@ -131,8 +131,12 @@ impl FlowStep {
 
     /// Returns the names of the placeholders in the step's request.
     pub fn placeholders(&self) -> impl Iterator<Item = &str> {
-        let templates = self.headers.values().chain(&self.body).chain(&self.url).chain([&self.path]);
-        templates.map(String::as_str).chain(self.auth.iter().flat_map(Auth::templates)).flat_map(names)
+        let templates =
+            self.headers.values().chain(&self.body).chain(&self.url).chain([&self.path]);
+        templates
+            .map(String::as_str)
+            .chain(self.auth.iter().flat_map(Auth::templates))
+            .flat_map(names)
     }
 
     /// Returns the delay between attempts when `until` is set.
@@ -156,7 +160,7 @@ fn uses_tls(spec: &MonitorSpec) -> bool {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{MAX_FLOW_STEPS as STEPS, MAX_CAPTURES_PER_STEP as TAKEN};
+pub use self::{MAX_CAPTURES_PER_STEP as TAKEN, MAX_FLOW_STEPS as STEPS};
 
 #[cfg(test)]
 mod tests {

@@ -1,6 +1,6 @@
 //! Finds secrets in JSON.
 
-use super::span::{PathHash, Span, sort_and_dedup, redact_spans};
+use super::span::{PathHash, Span, redact_spans, sort_and_dedup};
 use super::{names, text};
 use std::ops::Range;
 
@@ -132,7 +132,9 @@ impl JsonScanner<'_> {
             let value = &self.text[start..pos];
 
             match name.to_ascii_lowercase().as_str() {
-                "name" | "key" | "field" => pair_name = pair_name.or(serde_json::from_str(value).ok()),
+                "name" | "key" | "field" => {
+                    pair_name = pair_name.or(serde_json::from_str(value).ok())
+                }
                 "value" => pair_value = Some(start..pos),
                 "query" => query = Some(start..pos),
                 "variables" => variables = first_span..self.spans.len(),
@@ -198,7 +200,8 @@ mod tests {
             (r#"{"h": "Bearer abcdefgh"}"#, r##"{"h": "Bearer #"}"##),
             (r#"{"max_tokens": 5, "é": "C:\\Übung"}"#, r#"{"max_tokens": 5, "é": "C:\\Übung"}"#),
         ] {
-            let output = redact_spans(text, &spans(text).expect("JSON")).replace("__redacted__", "#");
+            let output =
+                redact_spans(text, &spans(text).expect("JSON")).replace("__redacted__", "#");
             assert_eq!(output, expected);
             serde_json::from_str::<serde_json::Value>(&output).expect("still JSON");
         }

@@ -29,15 +29,18 @@ pub(super) fn element_content(text: &str, name: &Range<usize>) -> Option<Range<u
 /// If `word` is an attribute that declares a sensitive name, such as `name="password"`, returns the
 /// range of the associated value.
 pub(super) fn named_value(text: &str, word: &Range<usize>) -> Option<Range<usize>> {
-    let word_is_one_of =
-        |list: &[&str]| list.iter().any(|candidate| text[word.clone()].eq_ignore_ascii_case(candidate));
+    let word_is_one_of = |list: &[&str]| {
+        list.iter().any(|candidate| text[word.clone()].eq_ignore_ascii_case(candidate))
+    };
     if !word_is_one_of(&["name", "key", "field", "id"]) {
         return None;
     }
 
     let after = &text[word.end..];
     let declared_name = after.trim_start_matches(['=', '"', '\'', '>', ' ']);
-    let end = declared_name.find(['"', '\'', '<', '>', ' ', '\r', '\n', ';', '/']).unwrap_or(declared_name.len());
+    let end = declared_name
+        .find(['"', '\'', '<', '>', ' ', '\r', '\n', ';', '/'])
+        .unwrap_or(declared_name.len());
     if declared_name.len() == after.len() || !names::is_secret(&declared_name[..end]) {
         return None;
     }
@@ -48,7 +51,8 @@ pub(super) fn named_value(text: &str, word: &Range<usize>) -> Option<Range<usize
     if before[line_start..].contains("form-data") {
         return multipart_content(text, name_end);
     }
-    let is_inside_tag = before.rfind(['<', '>']).is_some_and(|index| before[index..].starts_with('<'));
+    let is_inside_tag =
+        before.rfind(['<', '>']).is_some_and(|index| before[index..].starts_with('<'));
     if is_inside_tag { tag_value(text, name_end) } else { None }
 }
 
@@ -56,8 +60,9 @@ pub(super) fn named_value(text: &str, word: &Range<usize>) -> Option<Range<usize
 /// line.
 fn multipart_content(text: &str, from: usize) -> Option<Range<usize>> {
     let head = &text[from..];
-    let header_ends =
-        ["\r\n\r\n", "\n\n"].into_iter().filter_map(|separator| Some(head.find(separator)? + separator.len()));
+    let header_ends = ["\r\n\r\n", "\n\n"]
+        .into_iter()
+        .filter_map(|separator| Some(head.find(separator)? + separator.len()));
     let start = from + header_ends.min()?;
     let content = &text[start..];
     let end = content.find("\n--").unwrap_or(content.len());
@@ -120,7 +125,8 @@ mod tests {
                 "--b\nX: form-data; name=token\n\n#\n--b--",
             ),
         ] {
-            let output = redact_spans(text, &text::spans(text, 0, false)).replace("__redacted__", "#");
+            let output =
+                redact_spans(text, &text::spans(text, 0, false)).replace("__redacted__", "#");
             assert_eq!(output, expected);
         }
     }

@@ -54,7 +54,8 @@ const SECRET_SUFFIXES: [&str; 13] = [
 /// Word stems that mark a field name as sensitive, as in `passwordhash` or `passwort`.
 const SECRET_STEMS: [&str; 2] = ["passw", "secretkey"];
 /// Ordinary English words that happen to end in `key`.
-const KEY_FALSE_POSITIVES: [&str; 6] = ["donkey", "hockey", "jockey", "monkey", "turkey", "whiskey"];
+const KEY_FALSE_POSITIVES: [&str; 6] =
+    ["donkey", "hockey", "jockey", "monkey", "turkey", "whiskey"];
 /// Final words which indicate metadata about a secret rather than the secret itself, as in
 /// `token_type`.
 const METADATA_SUFFIXES: [&str; 19] = [
@@ -74,7 +75,8 @@ pub fn is_secret(name: &str) -> bool {
         word.is_some_and(|word| words.len() > 1 && list.contains(&word.as_str()))
     };
     let is_non_secret_key = words.windows(2).any(|pair| {
-        NON_SECRET_KEY_QUALIFIERS.contains(&pair[0].as_str()) && pair[1].trim_end_matches('s') == "key"
+        NON_SECRET_KEY_QUALIFIERS.contains(&pair[0].as_str())
+            && pair[1].trim_end_matches('s') == "key"
     });
 
     !is_non_secret_key

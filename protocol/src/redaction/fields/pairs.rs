@@ -11,7 +11,8 @@ const MAX_DEPTH: u32 = 3;
 pub fn is_form(body: &str) -> bool {
     let is_name_char = |c: char| c.is_ascii_alphanumeric() || "_-.%+~*$[]".contains(c);
     let is_pair = |pair: &str| {
-        pair.split_once('=').is_some_and(|(name, _)| !name.is_empty() && name.chars().all(is_name_char))
+        pair.split_once('=')
+            .is_some_and(|(name, _)| !name.is_empty() && name.chars().all(is_name_char))
     };
     let body = body.trim_end();
     !body.contains(char::is_whitespace) && body.split('&').all(is_pair)

@@ -31,8 +31,10 @@ impl PathHash {
         Self(hash.finalize().into())
     }
 
-#[deprecated(note = "renamed to `join`")]
-pub fn around(self, inner: Self) -> Self { self.join(inner) }
+    #[deprecated(note = "renamed to `join`")]
+    pub fn around(self, inner: Self) -> Self {
+        self.join(inner)
+    }
 
     /// Returns the hash of the field `name` under this path.
     pub fn child(self, name: &str) -> Self {
@@ -42,8 +44,10 @@ pub fn around(self, inner: Self) -> Self { self.join(inner) }
         Self(hash.finalize().into())
     }
 
-#[deprecated(note = "renamed to `child`")]
-pub fn within(self, name: &str) -> Self { self.child(name) }
+    #[deprecated(note = "renamed to `child`")]
+    pub fn within(self, name: &str) -> Self {
+        self.child(name)
+    }
 }
 
 impl Span {
@@ -98,4 +102,7 @@ pub fn sort_and_dedup(mut spans: Vec<Span>) -> Vec<Span> {
 
 // Aliases that keep code written for earlier releases compiling.
 #[doc(hidden)]
-pub use self::{PathHash as Place, redact_spans as redacted, replace_spans as replaced, sort_and_dedup as in_order};
+pub use self::{
+    PathHash as Place, redact_spans as redacted, replace_spans as replaced,
+    sort_and_dedup as in_order,
+};

@@ -44,8 +44,9 @@ impl TextScanner<'_> {
         let rest = &self.text[start..];
         let end = start + rest.find(|c| !is_word_char(c)).unwrap_or(rest.len());
         // Exclude the letter of a preceding escape sequence, such as `\t`, from the word.
-        let is_escape =
-            self.is_json_escaped && self.text[..start].ends_with('\\') && rest.starts_with(['n', 'r', 't']);
+        let is_escape = self.is_json_escaped
+            && self.text[..start].ends_with('\\')
+            && rest.starts_with(['n', 'r', 't']);
         Some(start + usize::from(is_escape)..end)
     }
 

@@ -49,8 +49,10 @@ async fn handle_request(
     let trailers = [("grpc-status", "0")].map(|(name, value)| {
         (http::HeaderName::from_static(name), http::HeaderValue::from_static(value))
     });
-    let frames =
-        [Frame::data(Bytes::from_static(SERVING_RESPONSE)), Frame::trailers(trailers.into_iter().collect())];
+    let frames = [
+        Frame::data(Bytes::from_static(SERVING_RESPONSE)),
+        Frame::trailers(trailers.into_iter().collect()),
+    ];
     let body = StreamBody::new(stream::iter(frames.map(Ok)));
     let response = Response::builder().header("content-type", "application/grpc").body(body);
     Ok(response.expect("an answer"))
@@ -64,7 +66,9 @@ fn serve() -> u16 {
             while let Ok((stream, _)) = listener.accept().await {
                 stream.set_nodelay(true).ok();
                 let server = hyper::server::conn::http2::Builder::new(TokioExecutor::new());
-                tokio::spawn(server.serve_connection(TokioIo::new(stream), service_fn(handle_request)));
+                tokio::spawn(
+                    server.serve_connection(TokioIo::new(stream), service_fn(handle_request)),
+                );
             }
         });
     });

@@ -95,7 +95,8 @@ fn measure(case: &Case) -> [Duration; 2] {
     let addresses =
         (1..=case.address_count).map(|octet| SocketAddr::from(([127, 0, 0, octet], case.port)));
     let addresses: Vec<SocketAddr> = addresses.collect();
-    let prepared = addresses.iter().map(|addr| PreparedMonitor::new(&context, &case.monitor(*addr)));
+    let prepared =
+        addresses.iter().map(|addr| PreparedMonitor::new(&context, &case.monitor(*addr)));
     let prepared: Vec<PreparedMonitor> = prepared.collect();
     let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
 
@@ -128,7 +129,8 @@ fn measure(case: &Case) -> [Duration; 2] {
 
     samples.map(|mut durations| {
         durations.sort_unstable();
-        durations[ROUNDS / 2] / u32::try_from(CHECKS_PER_ROUND / CONCURRENCY * CONCURRENCY).expect("a few")
+        durations[ROUNDS / 2]
+            / u32::try_from(CHECKS_PER_ROUND / CONCURRENCY * CONCURRENCY).expect("a few")
     })
 }
 

@@ -96,9 +96,13 @@ fn kexinit() -> Vec<u8> {
 /// secret.
 fn exchange_hash(secret: EphemeralPrivateKey, peer_key: &[u8], transcript: [&[u8]; 7]) -> Digest {
     agree_ephemeral(secret, &UnparsedPublicKey::new(&X25519, peer_key), |shared_secret| {
-        let magnitude = &shared_secret[shared_secret.iter().take_while(|byte| **byte == 0).count()..];
+        let magnitude =
+            &shared_secret[shared_secret.iter().take_while(|byte| **byte == 0).count()..];
         let sign: &[u8] = if magnitude[0] >= 0x80 { &[0] } else { &[] };
-        digest(&SHA256, &[encode_fields(&transcript), encode_fields(&[&[sign, magnitude].concat()])].concat())
+        digest(
+            &SHA256,
+            &[encode_fields(&transcript), encode_fields(&[&[sign, magnitude].concat()])].concat(),
+        )
     })
     .expect("a shared secret")
 }
@@ -109,16 +113,28 @@ async fn baseline_client(addr: SocketAddr) {
     let mut conn = SshStream(stream, Vec::new());
     let server_banner = conn.read_banner().await.expect("a greeting");
     let client_kexinit = kexinit();
-    conn.send(&[CLIENT_BANNER, b"\r\n", &encode_packet(&client_kexinit)].concat()).await.expect("said");
+    conn.send(&[CLIENT_BANNER, b"\r\n", &encode_packet(&client_kexinit)].concat())
+        .await
+        .expect("said");
     let server_kexinit = conn.read_message().await.expect("what the server can");
 
     let secret = EphemeralPrivateKey::generate(&X25519, &SystemRandom::new()).expect("a secret");
     let public = secret.compute_public_key().expect("its public half");
-    conn.send(&encode_packet(&[&[30], &encode_fields(&[public.as_ref()])[..]].concat())).await.expect("said");
+    conn.send(&encode_packet(&[&[30], &encode_fields(&[public.as_ref()])[..]].concat()))
+        .await
+        .expect("said");
     let reply = conn.read_message().await.expect("a reply");
     let reply = decode_fields(&reply[1..]);
 
-    let transcript = [CLIENT_BANNER, &server_banner, &client_kexinit, &server_kexinit, reply[0], public.as_ref(), reply[1]];
+    let transcript = [
+        CLIENT_BANNER,
+        &server_banner,
+        &client_kexinit,
+        &server_kexinit,
+        reply[0],
+        public.as_ref(),
+        reply[1],
+    ];
     let hash = exchange_hash(secret, reply[1], transcript);
     let key = signature::UnparsedPublicKey::new(&signature::ED25519, decode_fields(reply[0])[1]);
     key.verify(hash.as_ref(), decode_fields(reply[2])[1]).expect("the server's signature");
@@ -135,7 +151,9 @@ fn serve() -> u16 {
                 stream.set_nodelay(true).ok();
                 let key = key.clone();
                 // Errors are ignored, because a client may disconnect at any time.
-                tokio::spawn(async move { handle_connection(SshStream(stream, Vec::new()), &key).await });
+                tokio::spawn(async move {
+                    handle_connection(SshStream(stream, Vec::new()), &key).await
+                });
             }
         });
     });
@@ -154,7 +172,15 @@ async fn handle_connection(mut conn: SshStream, key: &Ed25519KeyPair) -> Option<
     let secret = EphemeralPrivateKey::generate(&X25519, &SystemRandom::new()).ok()?;
     let server_public = secret.compute_public_key().ok()?;
     let host_key = encode_fields(&[ED25519, key.public_key().as_ref()]);
-    let transcript = [&client_banner, SERVER_BANNER, &client_kexinit, &server_kexinit, &host_key, client_public, server_public.as_ref()];
+    let transcript = [
+        &client_banner,
+        SERVER_BANNER,
+        &client_kexinit,
+        &server_kexinit,
+        &host_key,
+        client_public,
+        server_public.as_ref(),
+    ];
     let hash = exchange_hash(secret, client_public, transcript);
     let encoded_signature = encode_fields(&[ED25519, key.sign(hash.as_ref()).as_ref()]);
     let reply = encode_fields(&[&host_key, server_public.as_ref(), &encoded_signature]);

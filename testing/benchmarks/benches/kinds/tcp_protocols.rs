@@ -97,10 +97,16 @@ pub(crate) fn cases() -> Vec<Case> {
 fn case(script: Script) -> Case {
     let Script { kind, extra_fields, greeting, requests, responses } = script;
     let port = serve(greeting, responses);
-    Case::new(kind, port, extra_fields, move |addr| baseline_client(addr, !greeting.is_empty(), requests))
+    Case::new(kind, port, extra_fields, move |addr| {
+        baseline_client(addr, !greeting.is_empty(), requests)
+    })
 }
 
-async fn baseline_client(addr: SocketAddr, expect_greeting: bool, requests: &'static [&'static [u8]]) {
+async fn baseline_client(
+    addr: SocketAddr,
+    expect_greeting: bool,
+    requests: &'static [&'static [u8]],
+) {
     let mut stream = TcpStream::connect(addr).await.expect("connected");
     stream.set_nodelay(true).expect("a socket option");
     let mut buf = [0; 4_096];
@@ -122,14 +128,20 @@ fn serve(greeting: &'static [u8], responses: &'static [&'static [u8]]) -> u16 {
             let listener = TcpListener::from_std(listener).expect("a listener");
             while let Ok((stream, _)) = listener.accept().await {
                 // Errors are ignored, because a client may disconnect at any time.
-                tokio::spawn(async move { drop(handle_connection(stream, greeting, responses).await) });
+                tokio::spawn(
+                    async move { drop(handle_connection(stream, greeting, responses).await) },
+                );
             }
         });
     });
     port
 }
 
-async fn handle_connection(mut stream: TcpStream, greeting: &[u8], responses: &[&[u8]]) -> std::io::Result<()> {
+async fn handle_connection(
+    mut stream: TcpStream,
+    greeting: &[u8],
+    responses: &[&[u8]],
+) -> std::io::Result<()> {
     stream.set_nodelay(true)?;
     stream.write_all(greeting).await?;
     let mut buf = [0; 4_096];
@@ -139,10 +151,10 @@ async fn handle_connection(mut stream: TcpStream, greeting: &[u8], responses: &[
             return Ok(());
         }
         if response.is_empty() {
-stream.write_all(&upgrade_response(&buf[..length])).await?
-} else {
-stream.write_all(response).await?
-}
+            stream.write_all(&upgrade_response(&buf[..length])).await?
+        } else {
+            stream.write_all(response).await?
+        }
     }
     stream.read(&mut buf).await.map(drop)
 }

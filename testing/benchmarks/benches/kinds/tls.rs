@@ -15,7 +15,8 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 const SERVER_NAME: &str = "bench.example";
 
 pub(crate) fn case() -> Case {
-    let certified = rcgen::generate_simple_self_signed([SERVER_NAME.to_owned()]).expect("a certificate");
+    let certified =
+        rcgen::generate_simple_self_signed([SERVER_NAME.to_owned()]).expect("a certificate");
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified.signing_key.serialize_der()));
     let chain = vec![certified.cert.der().clone()];
     let server = ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key);

@@ -2,7 +2,7 @@
 
 use crate::receiver::{EVENT_MARKER, start_healthy_receiver};
 use crate::stage::{Stage, opened, wait_for};
-use crate::{LoadGenerator, LatencyStats, env_or};
+use crate::{LatencyStats, LoadGenerator, env_or};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
@@ -24,7 +24,8 @@ pub(crate) async fn run() -> Option<String> {
     baseline.print("Alertmanager, in memory");
     let hyperverge = measure_hyperverge(&load).await;
     hyperverge.print("HyperVerge, on disk");
-    (hyperverge.p99 > baseline.p99).then(|| format!("p99 {:?}, Alertmanager {:?}", hyperverge.p99, baseline.p99))
+    (hyperverge.p99 > baseline.p99)
+        .then(|| format!("p99 {:?}, Alertmanager {:?}", hyperverge.p99, baseline.p99))
 }
 
 pub(crate) fn numbered_notice(number: usize) -> Notice {
@@ -60,7 +61,8 @@ async fn measure_hyperverge(load: &LoadGenerator) -> LatencyStats {
     let _running = fixture.run(DeliveryTimings::default());
     let (url, arrivals) = start_healthy_receiver(load.event_count).await;
     let (channel, _) = fixture.webhook(&url).await;
-    let start_times = load.run(async |events| commit_events(&fixture, &[channel], events).await).await;
+    let start_times =
+        load.run(async |events| commit_events(&fixture, &[channel], events).await).await;
     LatencyStats::new(&start_times, &arrivals.wait_for_all().await)
 }
 

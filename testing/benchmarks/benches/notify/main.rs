@@ -73,7 +73,8 @@ impl LatencyStats {
         let mut latencies: Vec<Duration> =
             start_times.iter().zip(arrival_times).map(|(start, end)| *end - *start).collect();
         latencies.sort_unstable();
-        let quantile = |fraction: f64| latencies[((latencies.len() - 1) as f64 * fraction) as usize];
+        let quantile =
+            |fraction: f64| latencies[((latencies.len() - 1) as f64 * fraction) as usize];
         let elapsed = *arrival_times.iter().max().unwrap() - start_times[0];
         let rate = start_times.len() as f64 / elapsed.as_secs_f64();
         Self { rate, p50: quantile(0.5), p99: quantile(0.99), max: quantile(1.0) }
@@ -89,7 +90,8 @@ impl LatencyStats {
 fn main() {
     let filters: Vec<String> =
         std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
-    let is_selected = |name: &str| filters.is_empty() || filters.iter().any(|filter| filter == name);
+    let is_selected =
+        |name: &str| filters.is_empty() || filters.iter().any(|filter| filter == name);
     let runtime = tokio::runtime::Runtime::new().unwrap();
     println!("| | accepted/s | median, ms | p99, ms | slowest, ms |\n|---|---|---|---|---|");
     let mut missed_goals = Vec::new();

@@ -3,7 +3,7 @@
 use crate::alertmanager::commit_events;
 use crate::receiver::{start_faulty_receivers, start_healthy_receiver};
 use crate::stage::Stage;
-use crate::{LoadGenerator, LatencyStats};
+use crate::{LatencyStats, LoadGenerator};
 use hyperverge_control_services::notify::DeliveryTimings;
 use std::time::Duration;
 
@@ -26,7 +26,8 @@ pub(crate) async fn run() -> Option<String> {
         channels.push(fixture.webhook(&url).await.0);
     }
 
-    let start_times = load.run(async |events| commit_events(&fixture, &channels, events).await).await;
+    let start_times =
+        load.run(async |events| commit_events(&fixture, &channels, events).await).await;
     let mut worst_p99 = Duration::ZERO;
     for arrivals in receivers {
         let stats = LatencyStats::new(&start_times, &arrivals.wait_for_all().await);

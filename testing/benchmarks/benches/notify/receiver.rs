@@ -51,7 +51,8 @@ async fn serve(router: Router) -> String {
 
 pub(crate) async fn start_healthy_receiver(event_count: usize) -> (String, Arc<Arrivals>) {
     let arrivals = Arc::new(Arrivals { times: Mutex::new(vec![None; event_count]) });
-    let handler = async |State(arrivals): State<Arc<Arrivals>>, body: String| arrivals.record(&body);
+    let handler =
+        async |State(arrivals): State<Arc<Arrivals>>, body: String| arrivals.record(&body);
     (serve(Router::new().route("/", post(handler)).with_state(arrivals.clone())).await, arrivals)
 }
 
@@ -67,7 +68,8 @@ pub(crate) async fn start_faulty_receivers() -> [String; 4] {
         error_response(500).body(Body::from_stream(body)).unwrap()
     };
     let large = async move || error_response(500).body(Body::from(vec![b'x'; 10_000_000])).unwrap();
-    let rate_limited = async move || error_response(429).header("retry-after", "2").body(Body::empty()).unwrap();
+    let rate_limited =
+        async move || error_response(429).header("retry-after", "2").body(Body::empty()).unwrap();
     [
         serve(Router::new().route("/", post(std::future::pending::<()>))).await,
         serve(Router::new().route("/", post(trickle))).await,

@@ -8,9 +8,9 @@ use super::Fixture;
 use super::requests::{http_spec, summarise_run};
 use crate::agent::AgentRun;
 use crate::blackbox::{self, Blackbox, ExporterRun, ProbeTimings};
+use crate::control_plane::REGION;
 use crate::delay_server::{self, DelayServer, ServerTimings};
 use crate::monitors::{Workload, address, monitor_name};
-use crate::control_plane::REGION;
 use crate::table::{Table, format_decimal};
 use crate::tally::{CheckRow, quantile};
 use hyperverge_protocol::wire::Outcome;
@@ -53,11 +53,17 @@ pub(super) fn check_key(row: &CheckRow) -> String {
 
 /// Compares the `reported` duration with the server's processing time for every check that the
 /// server logged.
-pub(super) fn measure_accuracy(run: &AgentRun, server_timings: &ServerTimings, reported: impl Fn(&CheckRow) -> f64) -> AccuracyStats {
+pub(super) fn measure_accuracy(
+    run: &AgentRun,
+    server_timings: &ServerTimings,
+    reported: impl Fn(&CheckRow) -> f64,
+) -> AccuracyStats {
     let successes = run.rows().into_iter().filter(|row| row.outcome == Outcome::Ok);
     accuracy_stats(
         &successes
-            .filter_map(|row| Some((reported(&row), server_timings.requests.get(&check_key(&row))?.processing)))
+            .filter_map(|row| {
+                Some((reported(&row), server_timings.requests.get(&check_key(&row))?.processing))
+            })
             .collect::<Vec<_>>(),
     )
 }
@@ -69,9 +75,12 @@ pub(super) fn processing_ms(row: &CheckRow) -> f64 {
 
 /// Calculates accuracy statistics from `(reported, actual)` pairs, in milliseconds.
 pub(super) fn accuracy_stats(pairs: &[(f64, f64)]) -> AccuracyStats {
-    let error_quantile = |fraction| quantile(pairs.iter().map(|(reported, actual)| (reported - actual).abs()), fraction);
-    let accurate =
-        pairs.iter().filter(|(reported, actual)| (reported - actual).abs() <= f64::max(1.0, actual * 0.02));
+    let error_quantile = |fraction| {
+        quantile(pairs.iter().map(|(reported, actual)| (reported - actual).abs()), fraction)
+    };
+    let accurate = pairs
+        .iter()
+        .filter(|(reported, actual)| (reported - actual).abs() <= f64::max(1.0, actual * 0.02));
     AccuracyStats {
         checks: pairs.len(),
         reported_ms: quantile(pairs.iter().map(|(reported, _)| *reported), 0.5),
@@ -90,7 +99,10 @@ impl AccuracyStats {
     }
 
     pub(super) fn describe(&self) -> String {
-        format!("{:.2} % of {}, p99 off by {:.3} ms", self.accurate_percent, self.checks, self.p99_ms)
+        format!(
+            "{:.2} % of {}, p99 off by {:.3} ms",
+            self.accurate_percent, self.checks, self.p99_ms
+        )
     }
 }
 
@@ -116,10 +128,17 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
 
     let blackbox = Blackbox::start(&fixture.dir, &fixture.nginx).await?;
     for concurrency in [1, 8, 128] {
-        let (exporter_run, processing, total) = measure_exporter(fixture, &blackbox, concurrency).await?;
+        let (exporter_run, processing, total) =
+            measure_exporter(fixture, &blackbox, concurrency).await?;
         for (phase, stats) in [("processing", processing), ("whole probe", total)] {
             let name = format!("blackbox_exporter, {concurrency} at once, {phase}");
-            add_accuracy_row(&mut table, name, exporter_run.window.rate(), exporter_run.window.cpu_percent(), &stats);
+            add_accuracy_row(
+                &mut table,
+                name,
+                exporter_run.window.rate(),
+                exporter_run.window.cpu_percent(),
+                &stats,
+            );
         }
         if exporter_run.failed > 0 {
             let ExporterRun { failed, probes, .. } = exporter_run;
@@ -133,8 +152,10 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     for rate in [1_600, 5_000, 10_000] {
         let server = DelayServer::start(&fixture.dir, &fixture.nginx).await?;
         let workload = Workload::new(rate, 1_000, mixed_spec);
-        let run =
-            fixture.agent.run(workload, &fixture.nginx, Duration::from_secs(2), fixture.window_secs).await?;
+        let run = fixture
+            .agent
+            .run(workload, &fixture.nginx, Duration::from_secs(2), fixture.window_secs)
+            .await?;
         let server_timings = server.stop().await?;
 
         let actual_rate = run.rows().len() as f64 / run.window.seconds;
@@ -145,7 +166,12 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
             add_accuracy_row(&mut table, name, actual_rate, run.window.cpu_percent(), stats);
         }
         let goal_name = format!("truth: processing within 1 ms or 2 % at {rate} checks/s");
-        table.add_goal(goal_name, ACCURACY_GOAL, processing_stats.describe(), processing_stats.meets_goal());
+        table.add_goal(
+            goal_name,
+            ACCURACY_GOAL,
+            processing_stats.describe(),
+            processing_stats.meets_goal(),
+        );
         table.add_note(summarise_run(&run));
     }
     Ok(table)
@@ -176,13 +202,25 @@ async fn measure_exporter(
 
     let server_timings = server.stop().await?;
     let accuracy_of = |select: fn(&ProbeTimings) -> f64| {
-        let pair = |(path, reported)| Some((select(reported), server_timings.requests.get(path)?.processing));
+        let pair = |(path, reported)| {
+            Some((select(reported), server_timings.requests.get(path)?.processing))
+        };
         accuracy_stats(&reported_by_path.iter().filter_map(pair).collect::<Vec<_>>())
     };
-    Ok((exporter_run, accuracy_of(|reported| reported.processing_ms), accuracy_of(|reported| reported.total_ms)))
+    Ok((
+        exporter_run,
+        accuracy_of(|reported| reported.processing_ms),
+        accuracy_of(|reported| reported.total_ms),
+    ))
 }
 
-fn add_accuracy_row(table: &mut Table, name: String, rate: f64, cpu_percent: f64, stats: &AccuracyStats) {
+fn add_accuracy_row(
+    table: &mut Table,
+    name: String,
+    rate: f64,
+    cpu_percent: f64,
+    stats: &AccuracyStats,
+) {
     table.add_row([
         name,
         format_decimal(rate, 0),

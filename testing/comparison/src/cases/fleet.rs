@@ -25,8 +25,12 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let run = fixture.agent.run(workload, &fixture.nginx, Duration::ZERO, seconds).await?;
 
     let interval = i64::try_from(INTERVAL_MS)?;
-    let first_interval = fixture.nginx.arrivals(run.schedule_start_ms, run.schedule_start_ms + interval + 20).await?;
-    let requested_paths: BTreeSet<&str> = first_interval.iter().map(|arrival| arrival.uri.as_str()).collect();
+    let first_interval = fixture
+        .nginx
+        .arrivals(run.schedule_start_ms, run.schedule_start_ms + interval + 20)
+        .await?;
+    let requested_paths: BTreeSet<&str> =
+        first_interval.iter().map(|arrival| arrival.uri.as_str()).collect();
     let arrivals = fixture.nginx.arrivals(run.window_start_ms, run.window_end_ms).await?;
     let rows = run.rows();
     let reported_delay = |fraction| quantile(rows.iter().map(|row| row.start_delay_ms()), fraction);
@@ -41,9 +45,18 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     add_row("start lateness p50, ms: as reported", format_decimal(reported_delay(0.5), 2));
     add_row("start lateness p99, ms: as reported", format_decimal(reported_delay(0.99), 2));
     add_row("start lateness at most, ms: as reported", format_decimal(reported_delay(1.0), 2));
-    add_row("answered after it was due p50, ms: the target's log", format_decimal(arrival_delay(0.5), 2));
-    add_row("answered after it was due p99, ms: the target's log", format_decimal(arrival_delay(0.99), 2));
-    add_row("answered after it was due at most, ms: the target's log", format_decimal(arrival_delay(1.0), 2));
+    add_row(
+        "answered after it was due p50, ms: the target's log",
+        format_decimal(arrival_delay(0.5), 2),
+    );
+    add_row(
+        "answered after it was due p99, ms: the target's log",
+        format_decimal(arrival_delay(0.99), 2),
+    );
+    add_row(
+        "answered after it was due at most, ms: the target's log",
+        format_decimal(arrival_delay(1.0), 2),
+    );
     add_row("arrivals for 100 ms, coefficient of variation", format_decimal(variation, 3));
     add_row("resident memory, at most, MB", format_decimal(run.memory_mb.1, 1));
     add_row("CPU µs for a check", format_decimal(run.window.cpu_us_per_request(), 1));
@@ -53,18 +66,46 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         table.add_goal(format!("10,000 at 10 s: {name}"), expected, actual, met);
     };
     let all_started = requested_paths.len() >= MONITOR_COUNT as usize;
-    add_goal("asked within the first interval", "all", requested_paths.len().to_string(), all_started);
+    add_goal(
+        "asked within the first interval",
+        "all",
+        requested_paths.len().to_string(),
+        all_started,
+    );
     add_goal("slots missed", "0", run.missed_slots().to_string(), run.missed_slots() == 0);
-    let delay_summary = format!("{:.2} reported, {:.2} by the target's log", reported_delay(0.99), arrival_delay(0.99));
-    add_goal("late by p99, ms", "under 5", delay_summary, reported_delay(0.99) < 5.0 && arrival_delay(0.99) < 5.0);
-    add_goal("arrivals, variation for 100 ms", "under 0.25", format_decimal(variation, 3), variation < 0.25);
+    let delay_summary = format!(
+        "{:.2} reported, {:.2} by the target's log",
+        reported_delay(0.99),
+        arrival_delay(0.99)
+    );
+    add_goal(
+        "late by p99, ms",
+        "under 5",
+        delay_summary,
+        reported_delay(0.99) < 5.0 && arrival_delay(0.99) < 5.0,
+    );
+    add_goal(
+        "arrivals, variation for 100 ms",
+        "under 0.25",
+        format_decimal(variation, 3),
+        variation < 0.25,
+    );
     let memory = run.memory_mb.1;
     add_goal("resident memory, MB", "under 60", format_decimal(memory, 1), memory < 60.0);
 
     let small_workload = Workload::new(BASELINE_MONITOR_COUNT, INTERVAL_MS, http_spec);
-    let small_run = fixture.agent.run(small_workload, &fixture.nginx, Duration::ZERO, INTERVAL_MS / 1_000).await?;
-    let kb_per_monitor = (memory - small_run.memory_mb.1) * 1_024.0 / f64::from(MONITOR_COUNT - BASELINE_MONITOR_COUNT);
-    add_goal("memory for each further monitor, KB", "at most 3", format_decimal(kb_per_monitor, 2), kb_per_monitor <= 3.0);
+    let small_run = fixture
+        .agent
+        .run(small_workload, &fixture.nginx, Duration::ZERO, INTERVAL_MS / 1_000)
+        .await?;
+    let kb_per_monitor = (memory - small_run.memory_mb.1) * 1_024.0
+        / f64::from(MONITOR_COUNT - BASELINE_MONITOR_COUNT);
+    add_goal(
+        "memory for each further monitor, KB",
+        "at most 3",
+        format_decimal(kb_per_monitor, 2),
+        kb_per_monitor <= 3.0,
+    );
     table.add_note(summarise_run(&run));
     Ok(table)
 }

@@ -56,7 +56,8 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         let rows: Vec<_> = run.rows().into_iter().filter(|row| is_healthy(row.monitor)).collect();
         let arrival_delays = run.arrival_delays_ms(&fixture.nginx, is_healthy).await?;
         let arrival_p99 = quantile(arrival_delays, 0.99);
-        let reported_delay = |fraction| quantile(rows.iter().map(|row| row.start_delay_ms()), fraction);
+        let reported_delay =
+            |fraction| quantile(rows.iter().map(|row| row.start_delay_ms()), fraction);
         let failed = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
         let missed = run.missed_by_monitor();
         let missed = missed.iter().filter(|(monitor, _)| is_healthy(*monitor));

@@ -9,7 +9,7 @@ use super::requests::summarise_run;
 use crate::measure::echo_request_count;
 use crate::monitors::Workload;
 use crate::process::{PROBER_CORE, pinned_command};
-use crate::table::{Table, format_decimal, median, format_spread};
+use crate::table::{Table, format_decimal, format_spread, median};
 use crate::tally::CheckRow;
 use anyhow::Context;
 use hyperverge_protocol::wire::Outcome;
@@ -38,7 +38,8 @@ struct PingPermissionGuard {
 impl PingPermissionGuard {
     fn grant() -> anyhow::Result<Self> {
         let previous_range = std::fs::read_to_string(PING_GROUP_RANGE_PATH)?;
-        std::fs::write(PING_GROUP_RANGE_PATH, PING_GROUPS).context("ping_group_range needs root")?;
+        std::fs::write(PING_GROUP_RANGE_PATH, PING_GROUPS)
+            .context("ping_group_range needs root")?;
         Ok(Self { previous_range })
     }
 }
@@ -64,7 +65,10 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         );
         let warm_up = Duration::from_secs(2);
         let run = fixture.agent.run(workload, &fixture.nginx, warm_up, fixture.window_secs).await?;
-        agent_samples.push((run.window.cpu_us_per_echo(), run.window.echo_requests as f64 / run.window.seconds));
+        agent_samples.push((
+            run.window.cpu_us_per_echo(),
+            run.window.echo_requests as f64 / run.window.seconds,
+        ));
         runs.push(run);
         fping_burst.push(measure_fping("0", fixture.window_secs).await?);
         fping_paced.push(measure_fping("0.1", fixture.window_secs).await?);
@@ -75,7 +79,11 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         &["", "pings/s", "CPU µs for a ping", "× fping in bursts", "× fping evenly"],
     );
     let ratios_to = |baseline: &[(f64, f64)]| -> Vec<f64> {
-        agent_samples.iter().zip(baseline).map(|((agent_cost, _), (fping_cost, _))| agent_cost / fping_cost).collect()
+        agent_samples
+            .iter()
+            .zip(baseline)
+            .map(|((agent_cost, _), (fping_cost, _))| agent_cost / fping_cost)
+            .collect()
     };
     for (baseline, mode) in [(&fping_burst, "in bursts"), (&fping_paced, "sending evenly")] {
         let ratios = ratios_to(baseline);
@@ -86,7 +94,12 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let rows: Vec<CheckRow> = runs.iter().flat_map(crate::agent::AgentRun::rows).collect();
     let failed = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
     let goal_name = "icmp: pings of a host that answers that are not ok";
-    table.add_goal(goal_name, "0", format!("{failed} of {}", rows.len()), failed == 0 && !rows.is_empty());
+    table.add_goal(
+        goal_name,
+        "0",
+        format!("{failed} of {}", rows.len()),
+        failed == 0 && !rows.is_empty(),
+    );
 
     for (name, samples) in [
         ("fping, 10,000 at once every second", &fping_burst),
@@ -96,7 +109,10 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         let cost: Vec<f64> = samples.iter().map(|(cost, _)| *cost).collect();
         let rates: Vec<f64> = samples.iter().map(|(_, rate)| *rate).collect();
         let ratios_to = |baseline: &[(f64, f64)]| -> Vec<f64> {
-            cost.iter().zip(baseline).map(|(sample_cost, (fping_cost, _))| sample_cost / fping_cost).collect()
+            cost.iter()
+                .zip(baseline)
+                .map(|(sample_cost, (fping_cost, _))| sample_cost / fping_cost)
+                .collect()
         };
         table.add_row([
             name.to_owned(),
@@ -107,7 +123,11 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         ]);
     }
     for run in &runs {
-        table.add_note(format!("{} Pings left through {}.", summarise_run(run), run.ping_socket_kind));
+        table.add_note(format!(
+            "{} Pings left through {}.",
+            summarise_run(run),
+            run.ping_socket_kind
+        ));
     }
     Ok(table)
 }

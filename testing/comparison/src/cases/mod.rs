@@ -1,12 +1,12 @@
 //! Runs the selected benchmark cases and collects their result tables.
 
+mod accuracy;
 mod fleet;
 mod hung;
 mod icmp;
 mod overload;
-mod requests;
 mod phase_timings;
-mod accuracy;
+mod requests;
 
 use crate::agent::Agent;
 use crate::nginx::Nginx;

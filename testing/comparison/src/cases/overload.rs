@@ -1,8 +1,8 @@
 //! Measures the agent's behaviour when it is assigned twice as many checks as one core can run.
 
 use super::Fixture;
-use super::requests::{http_spec, summarise_run};
 use super::accuracy::{self, measure_accuracy, mixed_spec};
+use super::requests::{http_spec, summarise_run};
 use crate::delay_server::DelayServer;
 use crate::monitors::Workload;
 use crate::table::{Table, format_decimal};
@@ -14,8 +14,10 @@ use std::time::Duration;
 pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     // Measure capacity by offering more load than any core can handle.
     let workload = Workload::new(30_000, 1_000, http_spec);
-    let saturated =
-        fixture.agent.run(workload, &fixture.nginx, Duration::from_secs(4), fixture.window_secs).await?;
+    let saturated = fixture
+        .agent
+        .run(workload, &fixture.nginx, Duration::from_secs(4), fixture.window_secs)
+        .await?;
     let capacity = saturated.window.rate();
 
     let server = DelayServer::start(&fixture.dir, &fixture.nginx).await?;
@@ -26,7 +28,8 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let accuracy = measure_accuracy(&run, &server.stop().await?, accuracy::processing_ms);
 
     let rows = run.rows();
-    let mut checks_per_monitor: BTreeMap<u32, f64> = (0..offered).map(|monitor| (monitor, 0.0)).collect();
+    let mut checks_per_monitor: BTreeMap<u32, f64> =
+        (0..offered).map(|monitor| (monitor, 0.0)).collect();
     for row in &rows {
         *checks_per_monitor.entry(row.monitor).or_default() += 1.0;
     }
@@ -64,7 +67,12 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     );
 
     let failed = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
-    table.add_goal("overload: healthy targets not reported ok", "0", failed.to_string(), failed == 0);
+    table.add_goal(
+        "overload: healthy targets not reported ok",
+        "0",
+        failed.to_string(),
+        failed == 0,
+    );
     table.add_goal(
         "overload: slots neither made nor counted as missed",
         "under 0.1 %",

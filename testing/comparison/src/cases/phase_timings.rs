@@ -5,8 +5,8 @@
 //! nginx, two reach the delay server through a delayed DNS lookup, and one reaches it over TLS.
 
 use super::Fixture;
-use super::requests::{http_spec, summarise_run};
 use super::accuracy::{self, AccuracyStats, accuracy_stats, check_key};
+use super::requests::{http_spec, summarise_run};
 use crate::delay_server::{self, DelayServer, ServerTimings};
 use crate::monitors::{Workload, address};
 use crate::table::{Table, format_decimal};
@@ -65,7 +65,8 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let (run, server_timings) = measure(fixture, (capacity * LOAD_FACTOR) as u32).await?;
     let rows = run.rows();
     let rate = rows.len() as f64 / run.window.seconds;
-    let successes = rows.iter().filter(|row| row.outcome == Outcome::Ok).copied().collect::<Vec<_>>();
+    let successes =
+        rows.iter().filter(|row| row.outcome == Outcome::Ok).copied().collect::<Vec<_>>();
 
     let mut table = Table::new(
         format!("true times at {rate:.0} checks/s, of at most {capacity:.0}"),
@@ -83,7 +84,8 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     for (phase, pairs) in phase_samples(&successes, &server_timings) {
         let stats = accuracy_stats(&pairs);
         add_phase_row(&mut table, phase, &stats);
-        let goal_name = format!("true times at 80 % of the highest rate: {phase} within 1 ms or 2 %");
+        let goal_name =
+            format!("true times at 80 % of the highest rate: {phase} within 1 ms or 2 %");
         table.add_goal(goal_name, accuracy::ACCURACY_GOAL, stats.describe(), stats.meets_goal());
     }
     table.add_note(format!("At the highest rate: {}", summarise_run(&saturated)));
@@ -91,7 +93,10 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     Ok(table)
 }
 
-async fn measure(fixture: &Fixture, rate: u32) -> anyhow::Result<(crate::agent::AgentRun, ServerTimings)> {
+async fn measure(
+    fixture: &Fixture,
+    rate: u32,
+) -> anyhow::Result<(crate::agent::AgentRun, ServerTimings)> {
     let server = DelayServer::start(&fixture.dir, &fixture.nginx).await?;
     let workload = Workload::new(rate, 1_000, spec).with_mock_dns();
     let warm_up = Duration::from_secs(4);
@@ -100,20 +105,30 @@ async fn measure(fixture: &Fixture, rate: u32) -> anyhow::Result<(crate::agent::
 }
 
 /// Returns `(reported, actual)` durations in milliseconds for each phase.
-fn phase_samples(rows: &[CheckRow], server_timings: &ServerTimings) -> Vec<(&'static str, Vec<(f64, f64)>)> {
+fn phase_samples(
+    rows: &[CheckRow],
+    server_timings: &ServerTimings,
+) -> Vec<(&'static str, Vec<(f64, f64)>)> {
     let ms = |micros: u64| micros as f64 / 1_000.0;
-    let uses_delay_server = |row: &&CheckRow| monitor_role(row.monitor) != MonitorRole::BackgroundLoad;
-    let rows_with_role = |predicate: fn(MonitorRole) -> bool| rows.iter().filter(move |row| predicate(monitor_role(row.monitor)));
+    let uses_delay_server =
+        |row: &&CheckRow| monitor_role(row.monitor) != MonitorRole::BackgroundLoad;
+    let rows_with_role = |predicate: fn(MonitorRole) -> bool| {
+        rows.iter().filter(move |row| predicate(monitor_role(row.monitor)))
+    };
     let actual = |row: &CheckRow| server_timings.requests.get(&check_key(row));
     let tls = |row: &CheckRow| Some((ms(row.tls_us), actual(row)?.tls));
     let processing = |row: &CheckRow| Some((ms(row.processing_us), actual(row)?.processing));
     let transfer = |row: &CheckRow| Some((ms(row.transfer_us), actual(row)?.transfer));
-    let resolve = |row: &CheckRow| Some((ms(row.resolve_us), actual_resolve_ms(row, server_timings)?));
+    let resolve =
+        |row: &CheckRow| Some((ms(row.resolve_us), actual_resolve_ms(row, server_timings)?));
 
     vec![
         ("resolve", rows_with_role(|role| role == MonitorRole::Dns).filter_map(resolve).collect()),
         // The true connect time is zero, because the kernel accepts connections immediately.
-        ("connect", rows.iter().filter(uses_delay_server).map(|row| (ms(row.connect_us), 0.0)).collect()),
+        (
+            "connect",
+            rows.iter().filter(uses_delay_server).map(|row| (ms(row.connect_us), 0.0)).collect(),
+        ),
         ("tls", rows_with_role(|role| role == MonitorRole::Tls).filter_map(tls).collect()),
         ("processing", rows.iter().filter(uses_delay_server).filter_map(processing).collect()),
         ("transfer", rows.iter().filter(uses_delay_server).filter_map(transfer).collect()),

@@ -6,14 +6,14 @@
 
 use super::Fixture;
 use crate::agent::AgentRun;
-use crate::blackbox::{self, Blackbox, ExporterRun, Probe};
 use crate::baseline::{self, Mode};
+use crate::blackbox::{self, Blackbox, ExporterRun, Probe};
 use crate::measure::Window;
 use crate::monitors::{Workload, address};
 use crate::nginx;
 use crate::plugin;
-use crate::table::{Table, format_decimal, median, format_spread};
-use crate::tally::{CheckRow, AgentResults, quantile};
+use crate::table::{Table, format_decimal, format_spread, median};
+use crate::tally::{AgentResults, CheckRow, quantile};
 use hyperverge_protocol::wire::Outcome;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -106,20 +106,33 @@ pub(super) async fn tcp(fixture: &Fixture) -> anyhow::Result<Table> {
 }
 
 /// Measures each prober once per round.
-async fn measure_rounds(fixture: &Fixture, comparison: &Comparison) -> anyhow::Result<Measurements> {
+async fn measure_rounds(
+    fixture: &Fixture,
+    comparison: &Comparison,
+) -> anyhow::Result<Measurements> {
     let mut measurements = Measurements::default();
     for _ in 0..fixture.round_count {
         let workload = Workload::new(comparison.rate, 1_000, comparison.spec);
-        measurements.agent.push(fixture.agent.run(workload, &fixture.nginx, WARM_UP, fixture.window_secs).await?);
+        measurements
+            .agent
+            .push(fixture.agent.run(workload, &fixture.nginx, WARM_UP, fixture.window_secs).await?);
         let rate = Some(f64::from(comparison.rate));
-        measurements.paced_baseline.push(baseline::measure(&fixture.nginx, comparison.mode, rate, fixture.window_secs).await?);
-        measurements.unthrottled_baseline.push(baseline::measure(&fixture.nginx, comparison.mode, None, fixture.window_secs).await?);
+        measurements.paced_baseline.push(
+            baseline::measure(&fixture.nginx, comparison.mode, rate, fixture.window_secs).await?,
+        );
+        measurements.unthrottled_baseline.push(
+            baseline::measure(&fixture.nginx, comparison.mode, None, fixture.window_secs).await?,
+        );
 
         let blackbox = Blackbox::start(&fixture.dir, &fixture.nginx).await?;
-        let exporter_run = blackbox.measure(&fixture.nginx, comparison.exporter_probe, 8, fixture.window_secs).await?;
+        let exporter_run = blackbox
+            .measure(&fixture.nginx, comparison.exporter_probe, 8, fixture.window_secs)
+            .await?;
         blackbox.stop().await?;
         measurements.add_exporter_run(exporter_run);
-        measurements.plugin.push(plugin::measure(&fixture.nginx, comparison.plugin_mode, fixture.window_secs).await?);
+        measurements.plugin.push(
+            plugin::measure(&fixture.nginx, comparison.plugin_mode, fixture.window_secs).await?,
+        );
     }
     Ok(measurements)
 }
@@ -167,10 +180,16 @@ async fn compare(fixture: &Fixture, comparison: &Comparison) -> anyhow::Result<T
 
     // The baselines always send requests, even when the other probers only connect.
     for (index, (name, windows)) in rows.into_iter().enumerate() {
-        let cost_per_check = if index < 2 { |window: &Window| window.cpu_us_per_request() } else { comparison.cost_per_check };
+        let cost_per_check = if index < 2 {
+            |window: &Window| window.cpu_us_per_request()
+        } else {
+            comparison.cost_per_check
+        };
         let cost: Vec<f64> = windows.iter().map(cost_per_check).collect();
-        let rates: Vec<f64> =
-            windows.iter().map(|window| window.cpu_secs * 1e6 / cost_per_check(window) / window.seconds).collect();
+        let rates: Vec<f64> = windows
+            .iter()
+            .map(|window| window.cpu_secs * 1e6 / cost_per_check(window) / window.seconds)
+            .collect();
         let cpu_usage: Vec<f64> = windows.iter().map(Window::cpu_percent).collect();
         table.add_row([
             name.to_owned(),
@@ -196,18 +215,28 @@ fn ratios_to_baseline(cost: &[f64], baseline: &[Window]) -> Vec<f64> {
 /// Compares the agent's measurements with its goals and records the outcomes in `table`.
 fn add_goals(table: &mut Table, comparison: &Comparison, measurements: &Measurements) {
     let kind = comparison.title.split(',').next().unwrap_or_default();
-    let cost: Vec<f64> = measurements.agent.iter().map(|run| (comparison.cost_per_check)(&run.window)).collect();
+    let cost: Vec<f64> =
+        measurements.agent.iter().map(|run| (comparison.cost_per_check)(&run.window)).collect();
     let expected = format!("at most {}", comparison.max_cost_ratio);
-    for (baseline, name) in [(&measurements.paced_baseline, "at the same rate"), (&measurements.unthrottled_baseline, "at its limit")] {
+    for (baseline, name) in [
+        (&measurements.paced_baseline, "at the same rate"),
+        (&measurements.unthrottled_baseline, "at its limit"),
+    ] {
         let ratios = ratios_to_baseline(&cost, baseline);
         let goal_name = format!("{kind}: CPU for a check, times the floor's {name}");
-        table.add_goal(goal_name, &expected, format_spread(&ratios, 2), median(&ratios) <= comparison.max_cost_ratio);
+        table.add_goal(
+            goal_name,
+            &expected,
+            format_spread(&ratios, 2),
+            median(&ratios) <= comparison.max_cost_ratio,
+        );
     }
     if !comparison.must_sustain_rate {
         return;
     }
 
-    let exporter_cost: Vec<f64> = measurements.exporter.iter().map(comparison.cost_per_check).collect();
+    let exporter_cost: Vec<f64> =
+        measurements.exporter.iter().map(comparison.cost_per_check).collect();
     let ratio = median(&exporter_cost) / median(&cost);
     let goal_name = format!("{kind}: blackbox_exporter's CPU for a check, times ours");
     table.add_goal(goal_name, "at least 6", format_decimal(ratio, 2), ratio >= 6.0);

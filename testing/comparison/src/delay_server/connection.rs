@@ -1,6 +1,6 @@
 //! Serves one HTTP connection with the requested delays, and records its timings.
 
-use super::{TimingLog, TLS_DELAY, timestamps};
+use super::{TLS_DELAY, TimingLog, timestamps};
 use crate::clock;
 use rustls::{ServerConfig, ServerConnection};
 use std::io::{self, Read, Write};
@@ -50,7 +50,11 @@ pub(super) async fn handle_connection(
         let first_byte_at = conn.send(RESPONSE_START).await?;
         tokio::time::sleep(transfer).await;
         let last_byte_at = conn.send(RESPONSE_END).await?;
-        [handshake_time, first_byte_at.saturating_sub(requested_at), last_byte_at.saturating_sub(first_byte_at)]
+        [
+            handshake_time,
+            first_byte_at.saturating_sub(requested_at),
+            last_byte_at.saturating_sub(first_byte_at),
+        ]
     };
 
     let check_id = text.lines().find_map(|line| {

@@ -3,7 +3,7 @@
 //! This implements just enough of RFC 1035 for a stub resolver: one question per query, and at most
 //! one address per response.
 
-use super::{DOMAIN, TimingLog, DNS_DELAY, timestamps};
+use super::{DNS_DELAY, DOMAIN, TimingLog, timestamps};
 use crate::{clock, monitors};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -27,7 +27,11 @@ pub(super) async fn serve(socket: Arc<UdpSocket>, log: TimingLog) {
             tokio::time::sleep(DNS_DELAY).await;
             let now = clock::unix_time();
             if socket.send_to(&query.build_response(), from).await.is_ok() {
-                log.append("question", &query.name, &[meta.timestamp, now.saturating_sub(meta.timestamp)]);
+                log.append(
+                    "question",
+                    &query.name,
+                    &[meta.timestamp, now.saturating_sub(meta.timestamp)],
+                );
             }
         });
     }

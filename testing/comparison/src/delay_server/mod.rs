@@ -117,10 +117,14 @@ impl ServerTimings {
         let key = fields.next()?.to_owned();
         let mut next_ms = || Some(fields.next()?.parse::<f64>().ok()? / 1_000.0);
         if kind == "request" {
-            let timings = RequestTimings { tls: next_ms()?, processing: next_ms()?, transfer: next_ms()? };
+            let timings =
+                RequestTimings { tls: next_ms()?, processing: next_ms()?, transfer: next_ms()? };
             self.requests.insert(key, timings);
         } else {
-            let query = QueryTiming { received_at_us: (next_ms()? * 1_000.0) as i64, duration_ms: next_ms()? };
+            let query = QueryTiming {
+                received_at_us: (next_ms()? * 1_000.0) as i64,
+                duration_ms: next_ms()?,
+            };
             self.queries.entry(key).or_default().push(query);
         }
         Some(())
@@ -162,7 +166,8 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
         timestamps::enable(&dns_socket)?;
         tokio::spawn(dns::serve(Arc::new(dns_socket), log.clone()));
 
-        let mut sigterm = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
+        let mut sigterm =
+            tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
         sigterm.recv().await;
         anyhow::Ok(())
     })?;

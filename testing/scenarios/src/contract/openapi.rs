@@ -17,7 +17,8 @@ enum Direction {
 
 /// Describes every change from `released` to `current` that would break existing clients.
 pub fn breaking_changes(released: &Value, current: &Value) -> Vec<String> {
-    let mut comparison = Comparison { released, current, visited: BTreeSet::new(), changes: Vec::new() };
+    let mut comparison =
+        Comparison { released, current, visited: BTreeSet::new(), changes: Vec::new() };
     for (path, item) in object_entries(&released["paths"]) {
         for (method, operation) in object_entries(item) {
             let location = format!("{} {path}", method.to_uppercase());
@@ -69,7 +70,12 @@ impl Comparison<'_> {
             for (status, updated) in matching {
                 let response = resolve_ref(self.released, response);
                 let updated = resolve_ref(self.current, updated);
-                self.compare_content(&format!("{location} {status}"), response, updated, Direction::Response);
+                self.compare_content(
+                    &format!("{location} {status}"),
+                    response,
+                    updated,
+                    Direction::Response,
+                );
             }
         }
     }
@@ -80,16 +86,20 @@ impl Comparison<'_> {
         let old = list(old);
         let new = list(new);
         let find = |parameters: &[Value], target: &Value| {
-            let is_same = |param: &&Value| param["name"] == target["name"] && param["in"] == target["in"];
+            let is_same =
+                |param: &&Value| param["name"] == target["name"] && param["in"] == target["in"];
             parameters.iter().find(is_same).cloned()
         };
 
         for parameter in &old {
             let location = format!("{location} parameter {}", str_or_empty(&parameter["name"]));
             match find(&new, parameter) {
-                Some(updated) => {
-                    self.compare_schema(&location, &parameter["schema"], &updated["schema"], Direction::Request)
-                }
+                Some(updated) => self.compare_schema(
+                    &location,
+                    &parameter["schema"],
+                    &updated["schema"],
+                    Direction::Request,
+                ),
                 None => self.changes.push(format!("{location} is gone")),
             }
         }
@@ -105,7 +115,9 @@ impl Comparison<'_> {
     fn compare_content(&mut self, location: &str, old: &Value, new: &Value, direction: Direction) {
         for (media_type, content) in object_entries(&old["content"]) {
             match new["content"].get(media_type) {
-                Some(updated) => self.compare_schema(location, &content["schema"], &updated["schema"], direction),
+                Some(updated) => {
+                    self.compare_schema(location, &content["schema"], &updated["schema"], direction)
+                }
                 None => self.changes.push(format!("{location} as {media_type} is gone")),
             }
         }
@@ -146,7 +158,13 @@ impl Comparison<'_> {
 
     /// Checks that requests still accept all previous types and enum values, and that responses
     /// have no new types.
-    fn compare_values(&mut self, location: &str, old: &FlatSchema, new: &FlatSchema, direction: Direction) {
+    fn compare_values(
+        &mut self,
+        location: &str,
+        old: &FlatSchema,
+        new: &FlatSchema,
+        direction: Direction,
+    ) {
         let (accepted, sent) = match direction {
             Direction::Request => (&new.types, &old.types),
             Direction::Response => (&old.types, &new.types),
@@ -215,10 +233,17 @@ mod tests {
         };
         let problem = json!({ "content": { "application/problem+json": { "schema": {} } } });
         let old = with_responses(json!({ "default": problem }));
-        assert!(breaking_changes(&old, &with_responses(json!({ "404": problem, "422": problem }))).is_empty());
-        assert_eq!(breaking_changes(&old, &with_responses(json!({}))), ["POST /monitors default is gone"]);
-        let text =
-            with_responses(json!({ "404": problem, "422": { "$ref": "#/components/responses/Text" } }));
+        assert!(
+            breaking_changes(&old, &with_responses(json!({ "404": problem, "422": problem })))
+                .is_empty()
+        );
+        assert_eq!(
+            breaking_changes(&old, &with_responses(json!({}))),
+            ["POST /monitors default is gone"]
+        );
+        let text = with_responses(
+            json!({ "404": problem, "422": { "$ref": "#/components/responses/Text" } }),
+        );
         assert_eq!(
             breaking_changes(&old, &text),
             ["POST /monitors 422 as application/problem+json is gone"]
@@ -232,7 +257,11 @@ mod tests {
         let region = json!({ "name": "region", "in": "query", "required": true });
         let old = with_parameters(json!([limit]));
         assert!(
-            breaking_changes(&old, &with_parameters(json!([limit, { "name": "region", "in": "query" }]))).is_empty()
+            breaking_changes(
+                &old,
+                &with_parameters(json!([limit, { "name": "region", "in": "query" }]))
+            )
+            .is_empty()
         );
         assert_eq!(
             breaking_changes(&old, &with_parameters(json!([region]))),

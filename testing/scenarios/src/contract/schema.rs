@@ -49,7 +49,9 @@ fn flatten_to_depth(document: &Value, schema: &Value, remaining_depth: usize) ->
         let alternatives: Vec<_> = array_items(alternatives).map(recurse).collect();
         // A field is only guaranteed if every object alternative requires it.
         let objects = alternatives.iter().filter(|variant| !variant.fields.is_empty());
-        let common = objects.map(|variant| variant.required.clone()).reduce(|common, variant| &common & &variant);
+        let common = objects
+            .map(|variant| variant.required.clone())
+            .reduce(|common, variant| &common & &variant);
         flat.required.extend(common.unwrap_or_default());
         alternatives.into_iter().for_each(|variant| flat.merge(variant));
     }
@@ -68,7 +70,10 @@ impl FlatSchema {
 /// Converts a string or an array of strings to a set.
 fn string_set(value: &Value) -> BTreeSet<String> {
     let single = value.as_str().map(str::to_owned);
-    single.into_iter().chain(array_items(value).filter_map(Value::as_str).map(str::to_owned)).collect()
+    single
+        .into_iter()
+        .chain(array_items(value).filter_map(Value::as_str).map(str::to_owned))
+        .collect()
 }
 
 fn array_items(value: &Value) -> impl Iterator<Item = &Value> {
@@ -89,7 +94,8 @@ mod tests {
         let sized = json!({ "type": "object", "properties": { "size": {} }, "required": ["size"] });
         let all_of = flatten_schema(&document, &json!({ "allOf": [named, sized] }));
         assert_eq!(all_of.required, ["name", "size"].map(str::to_owned).into());
-        let one_of = flatten_schema(&document, &json!({ "oneOf": [{ "type": "null" }, named, sized] }));
+        let one_of =
+            flatten_schema(&document, &json!({ "oneOf": [{ "type": "null" }, named, sized] }));
         assert_eq!(one_of.fields.len(), 2);
         assert!(one_of.required.is_empty());
         assert_eq!(one_of.types, ["null", "object"].map(str::to_owned).into());

@@ -35,14 +35,19 @@ pub(super) async fn wait_for_outcome(
     poll_until(&format!("{path} lists the outcome {outcome}"), TIMEOUT, async || {
         let results = list_items(testbed, &path).await?;
         let is_listed = results.iter().any(|result| result["outcome"] == outcome);
-        Ok(if is_listed { PollStatus::Ready(()) } else { PollStatus::Pending(json!(results).to_string()) })
+        Ok(if is_listed {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(json!(results).to_string())
+        })
     })
     .await
 }
 
 /// Returns the monitor's incident, or an error unless there is exactly one.
 pub(super) async fn single_incident(testbed: &Testbed, name: &str) -> Result<Incident> {
-    let mut incidents = testbed.monitor_incidents(&testbed.find_id("monitors", name).await?).await?;
+    let mut incidents =
+        testbed.monitor_incidents(&testbed.find_id("monitors", name).await?).await?;
     ensure!(incidents.len() == 1, "{name} must have one incident: {incidents:?}");
     Ok(incidents.remove(0))
 }
@@ -59,10 +64,16 @@ pub(super) async fn wait_for_deliveries(
     poll_until(&format!("{channel} has got {kinds:?}"), TIMEOUT, async || {
         let mut deliveries = list_items(testbed, &path).await?;
         deliveries.retain(|delivery| delivery["incident_id"] == incident);
-        let sent: Vec<_> = deliveries.iter().rev().filter_map(|delivery| delivery["kind"].as_str()).collect();
+        let sent: Vec<_> =
+            deliveries.iter().rev().filter_map(|delivery| delivery["kind"].as_str()).collect();
         ensure!(kinds.starts_with(&sent), "{channel} must get {kinds:?}, but got {sent:?}");
-        let is_done = sent == kinds && deliveries.iter().all(|delivery| delivery["state"] == "delivered");
-        Ok(if is_done { PollStatus::Ready(()) } else { PollStatus::Pending(json!(deliveries).to_string()) })
+        let is_done =
+            sent == kinds && deliveries.iter().all(|delivery| delivery["state"] == "delivered");
+        Ok(if is_done {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(json!(deliveries).to_string())
+        })
     })
     .await
 }

@@ -1,7 +1,7 @@
 //! Creates one of each kind of object that format 1 stores.
 
-use super::{REGIONS, RECORDED_TARGET_IP};
-use crate::{Testbed, EMAIL_CHANNEL, WEBHOOK_CHANNEL, clock, targets};
+use super::{RECORDED_TARGET_IP, REGIONS};
+use crate::{EMAIL_CHANNEL, Testbed, WEBHOOK_CHANNEL, clock, targets};
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Incident;
 use hyperverge_cli::demo::target::TargetMode;
@@ -96,7 +96,9 @@ async fn create_monitors(testbed: &Testbed) -> Result<String> {
 
     let http_monitor_id = testbed.create_monitor(RECOVERED_MONITOR, "1s", http).await?;
     let mut monitors = vec![http_monitor_id.clone()];
-    for (name, overrides) in [("greeting", tcp), ("certificate", tls), ("router", icmp), ("zone", dns)] {
+    for (name, overrides) in
+        [("greeting", tcp), ("certificate", tls), ("router", icmp), ("zone", dns)]
+    {
         monitors.push(testbed.create_monitor(name, "2s", overrides).await?);
     }
     for monitor in &monitors {
@@ -120,7 +122,9 @@ async fn create_resolved_incident(testbed: &Testbed, monitor: &str) -> Result<()
     testbed.target.set_mode(TargetMode::Healthy);
     let is_resolved = |incident: &Incident| incident.state == "resolved";
     testbed.wait_for_incident(monitor, "it is resolved", TIMEOUT, is_resolved).await?;
-    testbed.wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], TIMEOUT).await?;
+    testbed
+        .wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], TIMEOUT)
+        .await?;
     wait_for_dead_letter(testbed).await
 }
 
@@ -128,7 +132,11 @@ async fn wait_for_dead_letter(testbed: &Testbed) -> Result<()> {
     poll_until("a notification of the retired channel is a dead letter", TIMEOUT, async || {
         let dead_letters: Value = testbed.client.get("dead-letters").await?;
         let has_any = dead_letters["items"].as_array().is_some_and(|items| !items.is_empty());
-        Ok(if has_any { PollStatus::Ready(()) } else { PollStatus::Pending(dead_letters.to_string()) })
+        Ok(if has_any {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(dead_letters.to_string())
+        })
     })
     .await
 }

@@ -23,10 +23,10 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Credentials {
     /// An API token created with another token that belongs to [`ADMIN_EMAIL`].
     #[serde(rename = "token_of_token")]
-pub derived_token: String,
+    pub derived_token: String,
     /// An API token created with another token that belonged to the removed admin.
     #[serde(rename = "token_of_former_admin")]
-pub former_admin_token: String,
+    pub former_admin_token: String,
     /// The path of the heartbeat monitor's ping URL.
     pub ping_path: String,
 }
@@ -39,7 +39,11 @@ pub async fn populate_format_2(testbed: &Testbed) -> Result<Credentials> {
     let (_, derived_token) = create_admin(testbed, ADMIN_EMAIL).await?;
     let (former_admin_id, former_admin_token) = create_admin(testbed, FORMER_ADMIN_EMAIL).await?;
     testbed.client.delete(&format!("people/{former_admin_id}")).await?;
-    Ok(Credentials { derived_token, former_admin_token, ping_path: create_heartbeat_monitor(testbed).await? })
+    Ok(Credentials {
+        derived_token,
+        former_admin_token,
+        ping_path: create_heartbeat_monitor(testbed).await?,
+    })
 }
 
 async fn create_status_page(testbed: &Testbed) -> Result<()> {
@@ -100,7 +104,8 @@ pub(super) async fn ping_path(testbed: &Testbed, monitor_id: &str) -> Result<Str
 /// Invites an admin and uses their API token to create a second token. Returns the admin's ID and
 /// the second token.
 async fn create_admin(testbed: &Testbed, email: &str) -> Result<(String, String)> {
-    let invited = testbed.client.post("people", &json!({ "email": email, "role": "admin" })).await?;
+    let invited =
+        testbed.client.post("people", &json!({ "email": email, "role": "admin" })).await?;
     let link = string_field(&invited, "invitation")?;
     let (_, token) = link.split_once('#').context("a link without a token")?;
     let join_request = json!({ "token": token, "password": OWNER_CREDENTIALS.1 });
@@ -119,7 +124,8 @@ async fn create_admin(testbed: &Testbed, email: &str) -> Result<(String, String)
 /// Posts a form to a path outside the API, as a browser or cron job would.
 pub async fn post_form(testbed: &Testbed, path: &str, form: &str) -> Result<()> {
     let client = reqwest::Client::builder().no_proxy().build()?;
-    let request = client.post(format!("{}{path}", testbed.control_plane.url())).body(form.to_owned());
+    let request =
+        client.post(format!("{}{path}", testbed.control_plane.url())).body(form.to_owned());
     let request = request.header("content-type", "application/x-www-form-urlencoded");
     request.send().await?.error_for_status()?;
     Ok(())

@@ -4,18 +4,18 @@
 //! its API responses to a directory. [`open()`] restores it with different binaries.
 
 mod api;
+mod format_1;
 mod format_2;
 mod format_3;
 mod format_4;
-mod format_1;
 mod open;
 mod pack;
 mod releases;
 
+pub use format_1::{RECOVERED_MONITOR, populate};
 pub use format_2::{ADMIN_EMAIL, Credentials, populate_format_2, post_form};
 pub use format_3::{check_format_3, populate_format_3};
 pub use format_4::{RecordedToken, check_format_4, populate_format_4};
-pub use format_1::{RECOVERED_MONITOR, populate};
 pub use open::{open, read_recording};
 pub use pack::pack;
 pub use releases::Release;
@@ -52,15 +52,15 @@ pub struct Recording {
     /// When the control plane stopped, in RFC 3339 format. Later results are still in the agents'
     /// spools.
     #[serde(rename = "away_since")]
-pub control_plane_stopped_at: String,
+    pub control_plane_stopped_at: String,
     /// When the agents stopped, in RFC 3339 format.
     #[serde(rename = "away_until")]
-pub agents_stopped_at: String,
+    pub agents_stopped_at: String,
     /// Recorded credentials, for format 2 and later.
     pub credentials: Option<Credentials>,
     /// A recorded enrolment token, for format 4 and later.
     pub enrollment_token: Option<RecordedToken>,
     /// The recorded API responses, keyed by path.
     #[serde(rename = "answers")]
-pub responses: Map<String, Value>,
+    pub responses: Map<String, Value>,
 }

@@ -1,9 +1,9 @@
 //! Restores a packed installation.
 
 use super::{DUMP_FILE, RECORDING_FILE, REGIONS, Recording, SETTINGS};
-use crate::testbed::{self, TestbedConfig};
 use crate::postgres::ScratchDatabase;
 use crate::receiver::Receiver;
+use crate::testbed::{self, TestbedConfig};
 use crate::{Testbed, WEBHOOK_CHANNEL};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::Target;
@@ -43,14 +43,17 @@ pub async fn open(archive: &Path) -> Result<(Testbed, Recording)> {
     let receiver = Receiver::start(&dir.path().join("receiver")).await?;
     receiver.set_secret(WEBHOOK_CHANNEL, &recording.webhook_secret)?;
     let control_plane = ControlPlane::prepare(&workspace, &receiver.smtp_address())?;
-    let agents = REGIONS.iter().map(|region| restore_agent(&workspace, region, &control_plane.link_address()));
+    let agents = REGIONS
+        .iter()
+        .map(|region| restore_agent(&workspace, region, &control_plane.link_address()));
     let agents = agents.collect::<Result<_>>()?;
     let client = testbed::owner_client(&control_plane)?;
     let target = Target::start().await?;
     let gateways = Vec::new();
     let receiver = Some(receiver);
     let dir = Some(dir);
-    let testbed = Testbed { control_plane, gateways, postgres, agents, client, target, receiver, dir };
+    let testbed =
+        Testbed { control_plane, gateways, postgres, agents, client, target, receiver, dir };
     Ok((testbed, recording))
 }
 

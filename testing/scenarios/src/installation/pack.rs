@@ -1,6 +1,6 @@
 //! Saves an installation and its API responses to a directory.
 
-use super::{API_ROLE, Credentials, DUMP_FILE, RECORDING_FILE, Recording, RecordedToken};
+use super::{API_ROLE, Credentials, DUMP_FILE, RECORDING_FILE, RecordedToken, Recording};
 use crate::{Testbed, WEBHOOK_CHANNEL, api_snapshot, clock};
 use anyhow::{Context, Result, ensure};
 use std::path::Path;
@@ -34,8 +34,14 @@ pub async fn pack(
     testbed.control_plane.terminate().await?;
 
     let webhook_secret = testbed.receiver()?.secret(WEBHOOK_CHANNEL)?;
-    let recording =
-        Recording { webhook_secret, control_plane_stopped_at, agents_stopped_at, credentials, enrollment_token, responses };
+    let recording = Recording {
+        webhook_secret,
+        control_plane_stopped_at,
+        agents_stopped_at,
+        credentials,
+        enrollment_token,
+        responses,
+    };
     std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
     copy_files(testbed, dir)?;
     let text = serde_json::to_vec_pretty(&recording)?;

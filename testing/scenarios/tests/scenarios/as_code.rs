@@ -75,8 +75,16 @@ async fn check_apply_workflow(cli: &CliRunner, resources_dir: &Path) -> Result<(
 
     // A single invalid resource prevents all of them from being applied.
     let location = format!("{path}/monitors.yaml:1: checkout notify[0]");
-    cli.expect_failure(&apply_with(&["--yes"]), 5, &[&location, "names a channel that does not exist"]).await?;
-    ensure!(cli.run_json(&["monitors", "list"]).await?["items"] == json!([]), "nothing was applied");
+    cli.expect_failure(
+        &apply_with(&["--yes"]),
+        5,
+        &[&location, "names a channel that does not exist"],
+    )
+    .await?;
+    ensure!(
+        cli.run_json(&["monitors", "list"]).await?["items"] == json!([]),
+        "nothing was applied"
+    );
 
     std::fs::write(resources_dir.join("alerts/on-call.json"), CHANNEL_JSON)?;
     std::fs::write(resources_dir.join("alerts/route.yml"), ROUTE_YAML)?;
@@ -103,7 +111,10 @@ async fn check_apply_workflow(cli: &CliRunner, resources_dir: &Path) -> Result<(
 
     // Pruning must only delete resources that were applied from the same source.
     cli.run_ok(&["monitors", "create", "by-hand", "https://example.com/"]).await?;
-    std::fs::write(resources_dir.join("monitors.yaml"), MONITORS_YAML.split("---").nth(1).unwrap_or_default())?;
+    std::fs::write(
+        resources_dir.join("monitors.yaml"),
+        MONITORS_YAML.split("---").nth(1).unwrap_or_default(),
+    )?;
     let pruned = cli.run_ok(&apply_with(&["--yes", "--prune"])).await?;
     ensure!(pruned.contains("- Monitor checkout") && !pruned.contains("by-hand"), "{pruned}");
     let remaining = cli.run_json(&["monitors", "list"]).await?;

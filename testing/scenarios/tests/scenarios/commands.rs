@@ -4,7 +4,7 @@
 use crate::shell::CliRunner;
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::{Client, Incident, Login, Page};
-use hyperverge_cli::demo::target::{TargetMode, Target};
+use hyperverge_cli::demo::target::{Target, TargetMode};
 use hyperverge_cli::fleet::{Agent, Binaries, ControlPlane, FleetConfig};
 use hyperverge_cli::wait::{PollStatus, poll_api_until};
 use hyperverge_e2e::required_env;
@@ -62,7 +62,10 @@ async fn check_sign_in(cli: &CliRunner, url: &str, dir: &Path) -> Result<()> {
     std::fs::write(cli.session_file(), session.to_string())?;
     cli.run_ok(&["monitors", "list"]).await?;
     let refreshed: Value = serde_json::from_slice(&std::fs::read(cli.session_file())?)?;
-    ensure!(refreshed["access_token"] != "spent" && refreshed["refresh_token"] != session["refresh_token"]);
+    ensure!(
+        refreshed["access_token"] != "spent"
+            && refreshed["refresh_token"] != session["refresh_token"]
+    );
 
     // A failed sign-in must keep the existing session.
     std::fs::write(&file, "not the password\n")?;
@@ -95,8 +98,12 @@ async fn check_incident_commands(cli: &CliRunner, client: &Client) -> Result<()>
     })
     .await?;
     let healthy_explanation = cli.run_ok(&["monitors", "explain", "checkout"]).await?;
-    ensure!(healthy_explanation.contains("No notification: checkout was up in 1 of 1 regions"), "{healthy_explanation}");
-    cli.expect_failure(&["incidents", "ack", "checkout"], 4, &["checkout has no open incident"]).await?;
+    ensure!(
+        healthy_explanation.contains("No notification: checkout was up in 1 of 1 regions"),
+        "{healthy_explanation}"
+    );
+    cli.expect_failure(&["incidents", "ack", "checkout"], 4, &["checkout has no open incident"])
+        .await?;
 
     target.set_mode(TargetMode::BrokenForAll);
     let outage = poll_api_until(
@@ -137,7 +144,10 @@ async fn check_incident_commands(cli: &CliRunner, client: &Client) -> Result<()>
     let post_mortem = cli.run_ok(&["incidents", "post-mortem", id]).await?;
     ensure!(post_mortem.contains("the disk is full"), "{post_mortem}");
     let explanation_json = cli.run_json(&["monitors", "explain", "checkout"]).await?;
-    ensure!(explanation_json["source"] == "stored" && explanation_json["vote"]["down"] == 1, "{explanation_json}");
+    ensure!(
+        explanation_json["source"] == "stored" && explanation_json["vote"]["down"] == 1,
+        "{explanation_json}"
+    );
 
     let args = ["backtest", "checkout", "--fail-after", "50", "--recover-after", "3"];
     let backtest = cli.run_json(&args).await?;
@@ -167,7 +177,11 @@ async fn check_incident_lookup_by_name(cli: &CliRunner, client: &Client) -> Resu
         let list = async || client.get::<Page<Incident>>(&path).await;
         poll_api_until("its incidents", TIMEOUT, list, |page| {
             let ids: Vec<_> = page.items.iter().map(|item| item.id.to_string()).collect();
-            Ok(if ids.len() == count { PollStatus::Ready(ids) } else { PollStatus::Pending(format!("{ids:?}")) })
+            Ok(if ids.len() == count {
+                PollStatus::Ready(ids)
+            } else {
+                PollStatus::Pending(format!("{ids:?}"))
+            })
         })
         .await
     };
@@ -181,7 +195,8 @@ async fn check_incident_lookup_by_name(cli: &CliRunner, client: &Client) -> Resu
     target.set_mode(TargetMode::BrokenForAll);
     let open_ids = wait_for_open(2).await?;
     let ack = ["incidents", "ack", "basket"];
-    cli.expect_failure(&ack, 1, &["basket has 2 open incidents", &open_ids[0], &open_ids[1]]).await?;
+    cli.expect_failure(&ack, 1, &["basket has 2 open incidents", &open_ids[0], &open_ids[1]])
+        .await?;
     cli.run_ok(&["monitors", "pause", "basket"]).await?;
     wait_for_open(0).await?;
     cli.expect_failure(&ack, 4, &["basket has no open incident; its newest one is "]).await?;
@@ -213,5 +228,10 @@ async fn check_route_creation(cli: &CliRunner, client: &Client) -> Result<()> {
 
     cli.expect_failure(&create, 5, &["name"]).await?;
     cli.expect_failure(&split_args("routes create days --channel chta"), 5, &["channels"]).await?;
-    cli.expect_failure(&split_args("routes create days --channel chat --escalate sms"), 2, &["10m="]).await
+    cli.expect_failure(
+        &split_args("routes create days --channel chat --escalate sms"),
+        2,
+        &["10m="],
+    )
+    .await
 }

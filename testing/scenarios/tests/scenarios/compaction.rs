@@ -26,11 +26,13 @@ const COMPACTION_TIMEOUT: Duration = Duration::from_secs(600);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()> {
-    let kills = std::env::var("HYPERVERGE_TEST_KILLS").map_or(Ok(DEFAULT_KILLS), |text| text.parse())?;
+    let kills =
+        std::env::var("HYPERVERGE_TEST_KILLS").map_or(Ok(DEFAULT_KILLS), |text| text.parse())?;
     // Extend retention, because with many kills the generated history is older than the default
     // allows.
     let control_plane_env = vec![("HYPERVERGE_RETENTION__RESULTS_DAYS", "400")];
-    let setup = TestbedConfig { regions: vec![REGION], control_plane_env, ..TestbedConfig::default() };
+    let setup =
+        TestbedConfig { regions: vec![REGION], control_plane_env, ..TestbedConfig::default() };
     let mut testbed = Testbed::start(setup).await?;
     testbed.create_channels().await?;
     let monitor = testbed.create_monitor("checkout", "1s", json!({ "regions": [REGION] })).await?;
@@ -51,7 +53,8 @@ async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()
         testbed.control_plane.start().await?;
         // This sleep randomises the time of the kill, so there is no condition to wait for.
         let extra_ms = u64::try_from(killed - kills).map_or(0, |extra| 1_000 << extra);
-        tokio::time::sleep(Duration::from_millis(rng.random_range(UPTIME_RANGE_MS) + extra_ms)).await;
+        tokio::time::sleep(Duration::from_millis(rng.random_range(UPTIME_RANGE_MS) + extra_ms))
+            .await;
         testbed.control_plane.kill().await?;
         expire_leases(&path).await?;
         (killed, backlog) = (killed + 1, database.compaction_backlog().await?);
@@ -70,12 +73,14 @@ async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()
 
     let after = database.slot_counts().await?;
     for (series, slots) in &before {
-        let lost =
-            slots.keys().find(|slot| after.get(series).and_then(|counts| counts.get(slot)) != Some(&1));
+        let lost = slots
+            .keys()
+            .find(|slot| after.get(series).and_then(|counts| counts.get(slot)) != Some(&1));
         ensure!(lost.is_none(), "slot {lost:?} of {series:?} is not there once");
     }
     let generated = before.values().map(|slots| slots.len()).max().unwrap_or(0);
-    let checked = consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
+    let checked =
+        consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
     print_line(&format!(
         "{killed} kills, {backlog:?} left after them, {generated} made up twice, {checked} acknowledged"
     ));

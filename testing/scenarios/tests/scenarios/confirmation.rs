@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_cli::wait::{PollStatus, poll_until};
-use hyperverge_e2e::database::{Database, ConfirmationOrder};
+use hyperverge_e2e::database::{ConfirmationOrder, Database};
 use hyperverge_e2e::{Testbed, TestbedConfig};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -17,7 +17,9 @@ const TIMEOUT: Duration = Duration::from_secs(150);
 
 /// Starts a testbed with a monitor that each region checks once a minute, and waits until it is up.
 async fn start_with_monitor() -> Result<(Testbed, String)> {
-    let testbed = Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() })
+            .await?;
     testbed.create_channels().await?;
     let monitor = testbed.create_monitor("checkout", "60s", json!({ "regions": REGIONS })).await?;
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
@@ -25,11 +27,18 @@ async fn start_with_monitor() -> Result<(Testbed, String)> {
 }
 
 /// Waits until all of the monitor's confirmation rounds have finished, and returns their orders.
-async fn wait_for_confirmations(database: &Database, monitor: Uuid) -> Result<Vec<ConfirmationOrder>> {
+async fn wait_for_confirmations(
+    database: &Database,
+    monitor: Uuid,
+) -> Result<Vec<ConfirmationOrder>> {
     poll_until("a burst is settled", TIMEOUT, async || {
         let orders = database.confirmation_orders(monitor).await?;
         let is_settled = !orders.is_empty() && orders.iter().all(|order| order.outcome.is_some());
-        Ok(if is_settled { PollStatus::Ready(orders) } else { PollStatus::Pending(format!("{orders:?}")) })
+        Ok(if is_settled {
+            PollStatus::Ready(orders)
+        } else {
+            PollStatus::Pending(format!("{orders:?}"))
+        })
     })
     .await
 }
@@ -40,7 +49,8 @@ async fn first_failed_check_triggers_outage_confirmation() -> Result<()> {
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     testbed.target.set_mode(TargetMode::BrokenForAll);
     let is_down = |incident: &hyperverge_cli::client::Incident| incident.verdict == "down";
-    let incident = testbed.wait_for_incident(&monitor, "a quorum has it down", TIMEOUT, is_down).await?;
+    let incident =
+        testbed.wait_for_incident(&monitor, "a quorum has it down", TIMEOUT, is_down).await?;
     testbed.wait_for_notifications(&incident.id.to_string(), &["opened"], TIMEOUT).await?;
 
     let monitor = monitor.parse()?;
@@ -56,7 +66,8 @@ async fn first_failed_check_triggers_outage_confirmation() -> Result<()> {
     let mut confirmed: BTreeMap<String, usize> = BTreeMap::new();
     for check in database.checks(monitor).await? {
         if check.failed && check.received_at <= down_at {
-            let counts = if check.confirmation_id.is_nil() { &mut scheduled } else { &mut confirmed };
+            let counts =
+                if check.confirmation_id.is_nil() { &mut scheduled } else { &mut confirmed };
             *counts.entry(check.region).or_default() += 1;
         }
     }
@@ -65,8 +76,10 @@ async fn first_failed_check_triggers_outage_confirmation() -> Result<()> {
 
     let checks = database.checks(monitor).await?;
     for region in REGIONS {
-        let confirmations = checks.iter().filter(|check| check.region == region && !check.confirmation_id.is_nil());
-        let indices: Vec<_> = confirmations.map(|check| (check.confirmation_id, check.index, check.failed)).collect();
+        let confirmations =
+            checks.iter().filter(|check| check.region == region && !check.confirmation_id.is_nil());
+        let indices: Vec<_> =
+            confirmations.map(|check| (check.confirmation_id, check.index, check.failed)).collect();
         let round_id = orders[0].confirmation_id;
         ensure!(indices == [(round_id, 1, true), (round_id, 2, true)], "{region}: {indices:?}");
     }
@@ -94,7 +107,11 @@ async fn single_region_failure_stays_local_without_alert() -> Result<()> {
     // Wait for all notification decisions before checking that nothing was sent.
     poll_until("no page waits to be sent", TIMEOUT, async || {
         let pending = database.count_pending_intents().await?;
-        Ok(if pending == 0 { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{pending} wait")) })
+        Ok(if pending == 0 {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(format!("{pending} wait"))
+        })
     })
     .await?;
     let deliveries = database.deliveries().await?;

@@ -5,22 +5,29 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::ReservedPort;
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::Database;
-use hyperverge_e2e::{Testbed, OWNER_CREDENTIALS, TestbedConfig};
+use hyperverge_e2e::{OWNER_CREDENTIALS, Testbed, TestbedConfig};
 use std::path::Path;
 use std::time::Duration;
 use tokio::process::Command;
 
 const SCRIPTS_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console");
 /// The Node project whose packages include the browser driver.
-const CONSOLE_PACKAGE_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../control-plane/console");
+const CONSOLE_PACKAGE_DIR: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../../control-plane/console");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn new_user_sets_up_alert_and_all_pages_render() -> Result<()> {
     let regions = vec!["eu-west", "us-east"];
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
-    let testbed = Testbed::start(TestbedConfig { regions, control_plane_env: env, ..TestbedConfig::default() }).await?;
+    let testbed = Testbed::start(TestbedConfig {
+        regions,
+        control_plane_env: env,
+        ..TestbedConfig::default()
+    })
+    .await?;
     let mut command = browser_script("walk.mjs", &testbed);
-    command.env("TARGET", testbed.target.url())
+    command
+        .env("TARGET", testbed.target.url())
         .env("WEBHOOK", testbed.receiver()?.webhook_url("on-call"))
         .env("SECRET_FILE", testbed.receiver()?.secret_file("on-call"));
     ensure_success(command).await?;
@@ -30,7 +37,11 @@ async fn new_user_sets_up_alert_and_all_pages_render() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn mobile_user_acknowledges_and_silences_in_three_taps() -> Result<()> {
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
-    let setup = TestbedConfig { regions: vec!["eu-west"], control_plane_env: env, ..TestbedConfig::default() };
+    let setup = TestbedConfig {
+        regions: vec!["eu-west"],
+        control_plane_env: env,
+        ..TestbedConfig::default()
+    };
     let testbed = Testbed::start(setup).await?;
     ensure_success(browser_script("on-call.mjs", &testbed)).await?;
     testbed.finish().await
@@ -39,7 +50,8 @@ async fn mobile_user_acknowledges_and_silences_in_three_taps() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn guided_setup_reaches_alert_within_twelve_clicks() -> Result<()> {
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
-    let setup = TestbedConfig { without_owner: true, control_plane_env: env, ..TestbedConfig::default() };
+    let setup =
+        TestbedConfig { without_owner: true, control_plane_env: env, ..TestbedConfig::default() };
     let mut testbed = Testbed::start(setup).await?;
 
     // Restart with the package's configuration: single-host mode, with private addresses
@@ -53,7 +65,8 @@ async fn guided_setup_reaches_alert_within_twelve_clicks() -> Result<()> {
     testbed.control_plane.set_env("HYPERVERGE_SERVER__AGENT_PACKAGES", &data_dir.to_string_lossy());
     testbed.control_plane.start().await?;
 
-    let pid = testbed.control_plane.process().and_then(|process| process.id()).context("no process")?;
+    let pid =
+        testbed.control_plane.process().and_then(|process| process.id()).context("no process")?;
     let mut command = browser_script("start.mjs", &testbed);
     command.env("DATA_DIR", data_dir).env("CONTROL_PLANE_PID", pid.to_string());
     ensure_success(command).await?;
@@ -61,8 +74,7 @@ async fn guided_setup_reaches_alert_within_twelve_clicks() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sso_sign_in_assigns_role_from_group() -> Result<()>
-{
+async fn sso_sign_in_assigns_role_from_group() -> Result<()> {
     let port = ReservedPort::reserve()?;
     let issuer = format!("http://127.0.0.1:{}", port.number());
     let env = vec![
@@ -70,7 +82,9 @@ async fn sso_sign_in_assigns_role_from_group() -> Result<()>
         ("HYPERVERGE_OIDC__CLIENT_SECRET", "a client's secret of many letters"),
         ("HYPERVERGE_OIDC__GROUPS", "developers=editor"),
     ];
-    let testbed = Testbed::start(TestbedConfig { control_plane_env: env, ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { control_plane_env: env, ..TestbedConfig::default() })
+            .await?;
     let mut command = browser_script("provider.mjs", &testbed);
     command.env("ISSUER", issuer);
     ensure_success(command).await?;
@@ -79,14 +93,17 @@ async fn sso_sign_in_assigns_role_from_group() -> Result<()>
 
 #[tokio::test(flavor = "multi_thread")]
 async fn manages_maintenance_windows_status_pages_and_posts() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
+            .await?;
     ensure_success(browser_script("status-pages.mjs", &testbed)).await?;
     testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn first_user_registers_and_imports() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { without_owner: true, ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { without_owner: true, ..TestbedConfig::default() }).await?;
     let mut command = browser_script("arrival.mjs", &testbed);
     command.env("TARGET", testbed.target.url());
     ensure_success(command).await?;
@@ -95,7 +112,9 @@ async fn first_user_registers_and_imports() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn edits_routes_channels_and_regions() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
+            .await?;
     let mut command = browser_script("team.mjs", &testbed);
     command.env("TARGET", testbed.target.url());
     ensure_success(command).await?;
@@ -106,7 +125,9 @@ async fn edits_routes_channels_and_regions() -> Result<()> {
 async fn shared_components_show_accurate_state() -> Result<()> {
     // Use a separate installation, because another monitor in the only region would delay alerts by
     // up to 30 seconds.
-    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
+            .await?;
     ensure_success(browser_script("parts.mjs", &testbed)).await?;
     testbed.finish().await
 }
@@ -119,9 +140,12 @@ async fn secrets_are_created_used_and_rotated() -> Result<()> {
         ("HYPERVERGE_SECRETS__ALLOW", allowed.leak() as &str),
         ("HYPERVERGE_SECRETS__REFRESH", "1s"),
     ];
-    let testbed =
-        Testbed::start(TestbedConfig { regions: vec!["eu-west"], control_plane_env: env, ..TestbedConfig::default() })
-            .await?;
+    let testbed = Testbed::start(TestbedConfig {
+        regions: vec!["eu-west"],
+        control_plane_env: env,
+        ..TestbedConfig::default()
+    })
+    .await?;
     let mut command = browser_script("secrets.mjs", &testbed);
     command.env("SECRETS_DIR", dir.path());
     ensure_success(command).await?;
@@ -131,20 +155,27 @@ async fn secrets_are_created_used_and_rotated() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn monitor_form_preserves_fields_and_accepts_examples() -> Result<()> {
     // Run without agents, so that the example targets are never contacted.
-    let testbed = Testbed::start(TestbedConfig { regions: Vec::new(), ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: Vec::new(), ..TestbedConfig::default() }).await?;
     ensure_success(browser_script("fields.mjs", &testbed)).await?;
     testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn flow_editor_previews_are_redacted_and_discarded() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
+            .await?;
     ensure_success(browser_script("flow.mjs", &testbed)).await?;
     ensure_success(browser_script("previews.mjs", &testbed)).await?;
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     poll_until("no preview is kept", Duration::from_secs(10), async || {
         let stored = database.count_stored_previews().await?;
-        Ok(if stored == 0 { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{stored} are kept")) })
+        Ok(if stored == 0 {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(format!("{stored} are kept"))
+        })
     })
     .await?;
     database.close().await;
@@ -153,14 +184,18 @@ async fn flow_editor_previews_are_redacted_and_discarded() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn monitor_form_supports_curl_oauth_and_measurements() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
+            .await?;
     ensure_success(browser_script("apis.mjs", &testbed)).await?;
     testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn search_and_docs_work_under_base_path() -> Result<()> {
-    let mut testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let mut testbed =
+        Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
+            .await?;
     let base = format!("{}/monitoring", testbed.control_plane.url());
     testbed.control_plane.terminate().await?;
     testbed.control_plane.set_env("HYPERVERGE_SERVER__PUBLIC_URL", &base);

@@ -19,7 +19,8 @@ const PTY_WRAPPER: &str =
 async fn demo_populates_every_console_page() -> Result<()> {
     let demo = Terminal::start().await?;
     let mut command = Command::new("node");
-    command.arg(format!("{MANIFEST_DIR}/console/demo-pages.mjs"))
+    command
+        .arg(format!("{MANIFEST_DIR}/console/demo-pages.mjs"))
         .env("MODULES", format!("{MANIFEST_DIR}/../../control-plane/console"))
         .env("BASE", demo.labelled_value("Console")?.trim_end_matches('/'))
         .env("EMAIL", demo.labelled_value("Login")?)
@@ -62,7 +63,8 @@ impl Terminal {
         let mut command = Command::new("python3");
         command.args(["-c", PTY_WRAPPER]).arg(binary).arg("demo").kill_on_drop(true);
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let (stdin, output) = process.stdin.take().zip(process.stdout.take()).context("no pipes")?;
+        let (stdin, output) =
+            process.stdin.take().zip(process.stdout.take()).context("no pipes")?;
         let lines = BufReader::new(output).lines();
         let mut terminal = Self { process, stdin, lines, screen: String::new() };
         terminal.expect(&["q quit"]).await?;

@@ -17,7 +17,9 @@ async fn detects_differences_between_regions() -> Result<()> {
     // Shorten the grace period, because regions are only compared after it ends.
     let control_plane_env =
         vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s"), ("HYPERVERGE_LIVENESS__GRACE", "5s")];
-    let mut testbed = Testbed::start(TestbedConfig { regions, control_plane_env, ..TestbedConfig::default() }).await?;
+    let mut testbed =
+        Testbed::start(TestbedConfig { regions, control_plane_env, ..TestbedConfig::default() })
+            .await?;
     testbed.create_channels().await?;
 
     let process = testbed.agent("us-east")?.process().and_then(|process| process.id());
@@ -41,11 +43,14 @@ async fn detects_differences_between_regions() -> Result<()> {
     let https_spec =
         |agree: &str| json!({ "target": format!("https://{address}"), "tls": tls, "agree": agree });
     let dns_spec = |server: &str| json!({ "kind": "dns", "target": "shop.example", "dns": { "server": server }, "agree": "answers" });
-    let certificate = testbed.create_monitor("certificate", "1s", https_spec("certificate")).await?;
+    let certificate =
+        testbed.create_monitor("certificate", "1s", https_spec("certificate")).await?;
     let version = testbed.create_monitor("version", "1s", https_spec("http_version")).await?;
     let body = testbed.create_monitor("body", "1s", https_spec("body")).await?;
-    let dns_answers = testbed.create_monitor("answers", "1s", dns_spec(&split_dns.to_string())).await?;
-    let round_robin = testbed.create_monitor("in-turn", "1s", dns_spec(&round_robin_dns.to_string())).await?;
+    let dns_answers =
+        testbed.create_monitor("answers", "1s", dns_spec(&split_dns.to_string())).await?;
+    let round_robin =
+        testbed.create_monitor("in-turn", "1s", dns_spec(&round_robin_dns.to_string())).await?;
 
     for (monitor, reason, divergent_prefix, majority_prefix) in [
         (&certificate, "certificate_differs", "certificate ", "certificate "),
@@ -53,11 +58,13 @@ async fn detects_differences_between_regions() -> Result<()> {
         (&body, "body_differs", "body with the SHA-256 ", "body with the SHA-256 "),
         (&dns_answers, "answers_differ", "answers 10.0.0.7", "answers 192.0.2.7"),
     ] {
-        let is_degraded = |incident: &hyperverge_cli::client::Incident| incident.verdict == "degraded";
+        let is_degraded =
+            |incident: &hyperverge_cli::client::Incident| incident.verdict == "degraded";
         testbed.wait_for_incident(monitor, reason, TIMEOUT, is_degraded).await?;
         // Poll, because the incident can open before the third region has reported.
         poll_until("each region says what it sees", TIMEOUT, async || {
-            let response: Value = testbed.client.get(&format!("monitors/{monitor}/regions")).await?;
+            let response: Value =
+                testbed.client.get(&format!("monitors/{monitor}/regions")).await?;
             let message_for = |region: &str| {
                 let items = response["items"].as_array().into_iter().flatten();
                 let item = items.clone().find(|item| item["region"] == region)?;
@@ -69,7 +76,11 @@ async fn detects_differences_between_regions() -> Result<()> {
                 && eu.as_deref().is_some_and(|text| text.starts_with(majority_prefix))
                 && eu == ap
                 && us != eu;
-            Ok(if is_described { PollStatus::Ready(()) } else { PollStatus::Pending(response.to_string()) })
+            Ok(if is_described {
+                PollStatus::Ready(())
+            } else {
+                PollStatus::Pending(response.to_string())
+            })
         })
         .await?;
     }

@@ -12,8 +12,14 @@ const INSTALLATION_ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/release
 
 async fn ensure_success(command: &mut Command) -> Result<()> {
     let output = command.kill_on_drop(true).output().await?;
-    let streams = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
-    ensure!(output.status.success(), "{command:?} ended with {}:\n{}", output.status, streams.join("\n"));
+    let streams =
+        [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
+    ensure!(
+        output.status.success(),
+        "{command:?} ended with {}:\n{}",
+        output.status,
+        streams.join("\n")
+    );
     Ok(())
 }
 

@@ -23,7 +23,9 @@ const REPO_ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 async fn documented_commands_succeed() -> Result<()> {
     let pages = collect_page_scripts()?;
     ensure!(pages.len() > 5, "only {} pages have commands", pages.len());
-    let testbed = Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() })
+            .await?;
     let token: Value =
         testbed.client.post("api-tokens", &json!({ "name": "reader", "role": "owner" })).await?;
     let token = token["token"].as_str().context("a token")?.to_owned();
@@ -41,10 +43,14 @@ async fn documented_commands_succeed() -> Result<()> {
 
 #[test]
 fn command_reference_is_up_to_date() -> Result<()> {
-    let expected = contract::render_commands_page(Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?))?;
+    let expected =
+        contract::render_commands_page(Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?))?;
     let page = std::fs::read_to_string(contract::COMMANDS_PAGE)?;
     let first_difference = expected.lines().find(|line| !page.contains(line));
-    ensure!(page == expected, "the list is not current (first: {first_difference:?}); run `make commands`");
+    ensure!(
+        page == expected,
+        "the list is not current (first: {first_difference:?}); run `make commands`"
+    );
     Ok(())
 }
 
@@ -58,7 +64,10 @@ async fn create_fixtures(testbed: &Testbed) -> Result<()> {
         ("monitors", spec)
     };
     let fixtures = [
-        ("channels", json!({ "name": "on-call", "kind": "webhook", "config": { "url": webhook_url } })),
+        (
+            "channels",
+            json!({ "name": "on-call", "kind": "webhook", "config": { "url": webhook_url } }),
+        ),
         // Nothing listens on this port, so the monitor fails.
         monitor("shop", "http://127.0.0.1:1/".to_owned()),
         monitor("checkout", testbed.target.url()),
@@ -74,7 +83,8 @@ async fn create_fixtures(testbed: &Testbed) -> Result<()> {
         let name = resource["name"].as_str().unwrap_or_default();
         if testbed.find_id(collection, name).await.is_err() {
             let created = testbed.client.post::<Value>(collection, &resource).await;
-            if let Some(secret) = created.with_context(|| format!("making {name}"))?["secret"].as_str()
+            if let Some(secret) =
+                created.with_context(|| format!("making {name}"))?["secret"].as_str()
             {
                 testbed.receiver()?.set_secret("documentation", secret)?;
             }
@@ -84,7 +94,11 @@ async fn create_fixtures(testbed: &Testbed) -> Result<()> {
     poll_until("an incident of shop", TIMEOUT, async || {
         let incidents = testbed.client.incidents().await?;
         let is_down = incidents.iter().any(|incident| incident.verdict == "down");
-        Ok(if is_down { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{incidents:?}")) })
+        Ok(if is_down {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(format!("{incidents:?}"))
+        })
     })
     .await
 }

@@ -18,7 +18,9 @@ const RECONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn backlog_is_delivered_after_control_plane_outage() -> Result<()> {
-    let mut testbed = Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() }).await?;
+    let mut testbed =
+        Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() })
+            .await?;
     testbed.create_channels().await?;
     let monitor = testbed.create_monitor("checkout", "1s", json!({ "regions": REGIONS })).await?;
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
@@ -37,10 +39,10 @@ async fn backlog_is_delivered_after_control_plane_outage() -> Result<()> {
         let slots = database.slot_counts().await?;
         let caught_up = slots.values().filter(|slots| slots.len() > min_slots).count();
         Ok(if caught_up == REGIONS.len() {
-PollStatus::Ready(())
-} else {
-PollStatus::Pending(format!("{slots:?}"))
-})
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(format!("{slots:?}"))
+        })
     })
     .await?;
 

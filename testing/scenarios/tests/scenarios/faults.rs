@@ -73,7 +73,8 @@ async fn results_resume_after_disk_faults() -> Result<()> {
 async fn results_resume_after_postgres_failover() -> Result<()> {
     let mut servers = PostgresPair::start().await?;
     let database_url = Some(servers.urls());
-    let setup = TestbedConfig { regions: REGIONS.to_vec(), database_url, ..TestbedConfig::default() };
+    let setup =
+        TestbedConfig { regions: REGIONS.to_vec(), database_url, ..TestbedConfig::default() };
     let testbed = Testbed::start(setup).await?;
     let monitors = create_load_monitors(&testbed).await?;
 
@@ -98,7 +99,9 @@ async fn create_load_monitors(testbed: &Testbed) -> Result<Vec<String>> {
     for number in 0..count {
         let name = format!("load-{number}");
         monitors.push(
-            testbed.create_monitor(&name, "1s", json!({ "regions": REGIONS, "notify": [] })).await?,
+            testbed
+                .create_monitor(&name, "1s", json!({ "regions": REGIONS, "notify": [] }))
+                .await?,
         );
     }
     for monitor in &monitors {
@@ -113,11 +116,13 @@ async fn wait_for_recovery(testbed: &Testbed, monitor: &str, fault: &str) -> Res
     let fault_ended_at = now();
     let description = format!("results flow again after the fault `{fault}`");
     let since = fault_ended_at.as_millisecond();
-    testbed.wait_for_regions(monitor, &description, RECOVERY_TIMEOUT, |state| {
-        let is_fresh = |region: &&RegionState| region.last_result_at.is_some_and(|at| at.0 > since);
-        state.items.iter().filter(is_fresh).count() == REGIONS.len()
-    })
-    .await?;
+    testbed
+        .wait_for_regions(monitor, &description, RECOVERY_TIMEOUT, |state| {
+            let is_fresh =
+                |region: &&RegionState| region.last_result_at.is_some_and(|at| at.0 > since);
+            state.items.iter().filter(is_fresh).count() == REGIONS.len()
+        })
+        .await?;
     let elapsed_ms = now().duration_since(fault_ended_at).as_millis();
     print_line(&format!("{fault}: results flow again after {elapsed_ms} ms"));
     Ok(())

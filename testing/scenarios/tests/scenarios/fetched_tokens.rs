@@ -1,7 +1,9 @@
 //! Tests that OAuth 2 tokens fetched by an agent never reach the control plane, even if a target
 //! echoes them.
 
-use crate::leaks::{ensure_no_api_leaks, ensure_no_file_leaks, ensure_no_notification_leaks, wait_for_alerts};
+use crate::leaks::{
+    ensure_no_api_leaks, ensure_no_file_leaks, ensure_no_notification_leaks, wait_for_alerts,
+};
 use crate::planted::{CANARY, canary_secret};
 use crate::planting::REGION;
 use anyhow::{Result, ensure};
@@ -21,13 +23,16 @@ const ECHO_PREFIX: &str = "you sent";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn fetched_oauth_tokens_do_not_leak() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { regions: vec![REGION], ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec![REGION], ..TestbedConfig::default() }).await?;
     testbed.create_channels().await?;
     let provider = targets::start_tcp_server(LOCALHOST, issue_token)?;
     let target = targets::start_tcp_server(LOCALHOST, echo_token)?;
 
     let mut monitors = Vec::new();
-    for (length, status) in TOKEN_LENGTHS.into_iter().flat_map(|len| STATUSES.map(|status| (len, status))) {
+    for (length, status) in
+        TOKEN_LENGTHS.into_iter().flat_map(|len| STATUSES.map(|status| (len, status)))
+    {
         // The client secret must not contain the canary, or redacting it could also hide a leaked
         // token.
         let auth = json!({ "oauth2": {
@@ -75,7 +80,10 @@ fn issue_token(request: &str) -> String {
     static ISSUED: AtomicUsize = AtomicUsize::new(0);
     let number = ISSUED.fetch_add(1, Ordering::Relaxed);
     let token = format!("{number}{}", canary_secret(number_in_path(request).unwrap_or(0)));
-    json_response(200, &json!({ "access_token": token, "token_type": "Bearer", "expires_in": 3_600 }))
+    json_response(
+        200,
+        &json!({ "access_token": token, "token_type": "Bearer", "expires_in": 3_600 }),
+    )
 }
 
 /// Responds with the status given in the request path, and echoes the bearer token.

@@ -71,7 +71,9 @@ async fn legacy_api_calls_and_dashboards_still_work() -> Result<()> {
     let targets = services.addresses().join(", ");
     let jobs = format!("- job_name: services\n  static_configs: [{{targets: [{targets}]}}]\n");
     let prometheus = Prometheus::start(&jobs)?;
-    prometheus.wait_for("sum(up)", |samples| samples.iter().any(|sample| sample.value == 4.0)).await?;
+    prometheus
+        .wait_for("sum(up)", |samples| samples.iter().any(|sample| sample.value == 4.0))
+        .await?;
     let has_value = |samples: &[Sample]| samples.iter().any(|sample| sample.value.is_finite());
     for expression in DASHBOARD_QUERIES {
         prometheus.wait_for(expression, has_value).await?;

@@ -31,7 +31,8 @@ const IMPORT_CASES: [(&str, &[&str], usize, &[&str]); 6] = [
 /// endings.
 fn encodings(text: &str) -> [Vec<u8>; 4] {
     let crlf = text.replace('\n', "\r\n");
-    let utf16 = |to_bytes: fn(u16) -> [u8; 2]| crlf.encode_utf16().flat_map(to_bytes).collect::<Vec<u8>>();
+    let utf16 =
+        |to_bytes: fn(u16) -> [u8; 2]| crlf.encode_utf16().flat_map(to_bytes).collect::<Vec<u8>>();
     [
         text.as_bytes().to_vec(),
         [b"\xef\xbb\xbf", crlf.as_bytes()].concat(),
@@ -64,11 +65,18 @@ pub(crate) async fn check_all(cli: &CliRunner, dir: &Path) -> Result<()> {
                 output.stderr.lines().filter(|line| line.starts_with("not imported")).collect();
             ensure!(omissions.len() == expected_omissions.len(), "{importer}: {omissions:#?}");
             ensure!(
-                omissions.iter().zip(expected_omissions).all(|(line, expected)| line.contains(expected)),
+                omissions
+                    .iter()
+                    .zip(expected_omissions)
+                    .all(|(line, expected)| line.contains(expected)),
                 "{importer}: {omissions:#?}"
             );
             let reference = first_output.get_or_insert_with(|| output.stdout.clone());
-            ensure!(*reference == output.stdout, "{importer} in form {encoding}: {}\n{reference}", output.stdout);
+            ensure!(
+                *reference == output.stdout,
+                "{importer} in form {encoding}: {}\n{reference}",
+                output.stdout
+            );
         }
 
         let file = dir.join(format!("{importer}.yaml"));

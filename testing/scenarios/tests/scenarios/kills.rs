@@ -73,11 +73,15 @@ async fn random_kills_lose_no_results_or_alerts() -> Result<()> {
     }
     wait_until_settled(&database).await?;
     testbed.wait_for_results(&monitors[0], &REGIONS, REPORTING_PERIOD, TIMEOUT).await?;
-    consistency::wait_for_no_gaps(&database, REGIONS.len() * MONITORS.len(), SETTLE_TIMEOUT).await?;
-    let checked = consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
+    consistency::wait_for_no_gaps(&database, REGIONS.len() * MONITORS.len(), SETTLE_TIMEOUT)
+        .await?;
+    let checked =
+        consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
     consistency::verify_lane_counters(&database).await?;
     let alert_count = verify_alerts_delivered(&testbed, &database).await?;
-    print_line(&format!("seed {seed}: {KILL_COUNT} kills, {checked} results acknowledged, {alert_count} pages"));
+    print_line(&format!(
+        "seed {seed}: {KILL_COUNT} kills, {checked} results acknowledged, {alert_count} pages"
+    ));
     drop(database);
     testbed.finish().await
 }
@@ -134,7 +138,8 @@ async fn wait_until_settled(database: &Database) -> Result<()> {
 /// returns the number of incidents. The opening may be included in the resolution.
 async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Result<usize> {
     let deliveries = database.deliveries().await?;
-    let dead_letters: Vec<_> = deliveries.iter().filter(|delivery| delivery.state == "dead").collect();
+    let dead_letters: Vec<_> =
+        deliveries.iter().filter(|delivery| delivery.state == "dead").collect();
     ensure!(dead_letters.is_empty(), "dead letters: {dead_letters:?}");
 
     let incidents = database.incidents().await?;
@@ -152,23 +157,31 @@ async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Resu
         verify_notified(testbed, incident, &webhooks)?;
     }
     let repeated = webhooks.len() + emails.len() - deliveries.len();
-    print_line(&format!("{} notices, {repeated} of them sent again after a kill", deliveries.len()));
+    print_line(&format!(
+        "{} notices, {repeated} of them sent again after a kill",
+        deliveries.len()
+    ));
     Ok(paged.len())
 }
 
 /// Checks that both channels received the opening and resolution of `incident`, either directly or
 /// through its group's lead incident.
 fn verify_notified(testbed: &Testbed, incident: &IncidentRow, webhooks: &[Webhook]) -> Result<()> {
-    let notified_directly = testbed.notification_kinds(&incident.id.to_string())?.iter().any(|kinds| !kinds.is_empty());
+    let notified_directly =
+        testbed.notification_kinds(&incident.id.to_string())?.iter().any(|kinds| !kinds.is_empty());
     let notified_id =
-        if notified_directly { incident.id } else { incident.lead.unwrap_or(incident.id) }.to_string();
+        if notified_directly { incident.id } else { incident.lead.unwrap_or(incident.id) }
+            .to_string();
     let opening_included = webhooks.iter().any(|webhook| {
         webhook.incident_id() == notified_id && webhook.body["data"]["opening_included"] == true
     });
     for kinds in testbed.notification_kinds(&notified_id)? {
         let id = incident.id;
         let first = kinds.first().map(String::as_str);
-        ensure!(opening_included || first == Some("opened"), "{id} was never told, or late: {kinds:?}");
+        ensure!(
+            opening_included || first == Some("opened"),
+            "{id} was never told, or late: {kinds:?}"
+        );
         let last = kinds.last().map(String::as_str);
         ensure!(last == Some("resolved"), "{id} was never told to be over: {kinds:?}");
     }

@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_e2e::clock::now;
-use hyperverge_e2e::{Testbed, OWNER_CREDENTIALS, TestbedConfig, targets};
+use hyperverge_e2e::{OWNER_CREDENTIALS, Testbed, TestbedConfig, targets};
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -13,7 +13,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_monitor_kind_reports_verdict_and_details() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { regions: vec![REGION], ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec![REGION], ..TestbedConfig::default() }).await?;
     testbed.create_channels().await?;
     let localhost = Ipv4Addr::LOCALHOST.into();
     let greeting = targets::start_greeting_server(localhost)?;
@@ -36,7 +37,8 @@ async fn each_monitor_kind_reports_verdict_and_details() -> Result<()> {
         "ntp": { "expect": { "offset": "10s" } }, "assert": ["ntp.stratum == 1"],
     });
     let ntp = testbed.create_monitor("clock", "1s", ntp).await?;
-    let flow = testbed.create_monitor("order", "5s", api_flow_spec(&testbed.control_plane.url())).await?;
+    let flow =
+        testbed.create_monitor("order", "5s", api_flow_spec(&testbed.control_plane.url())).await?;
 
     for monitor in [&http, &tcp, &dns, &ntp, &flow] {
         testbed.wait_until_up(monitor, 1, TIMEOUT).await?;
@@ -53,12 +55,17 @@ async fn each_monitor_kind_reports_verdict_and_details() -> Result<()> {
     let times = details["flow"]["times"].as_str().context("no times")?;
     ensure!(times.starts_with("sign in ") && times.contains(", delete "), "{times}");
     let stored = testbed.client.get::<Value>(&format!("monitors/{flow}")).await?.to_string();
-    ensure!(stored.contains("Bearer {{token}}") && !stored.contains(OWNER_CREDENTIALS.1), "{stored}");
+    ensure!(
+        stored.contains("Bearer {{token}}") && !stored.contains(OWNER_CREDENTIALS.1),
+        "{stored}"
+    );
 
     // The greeting server doesn't support TLS, so this monitor must be down.
     let tls = json!({ "kind": "tls", "target": greeting.to_string() });
     let tls = testbed.create_monitor("certificate", "1s", tls).await?;
-    let state = testbed.wait_for_regions(&tls, "it is down", TIMEOUT, |state| state.verdict == "down").await?;
+    let state = testbed
+        .wait_for_regions(&tls, "it is down", TIMEOUT, |state| state.verdict == "down")
+        .await?;
     ensure!(state.items[0].reason.as_deref() == Some("tls_handshake"), "{state:?}");
     testbed.finish().await
 }
@@ -66,7 +73,8 @@ async fn each_monitor_kind_reports_verdict_and_details() -> Result<()> {
 /// Returns a flow that signs in to the API, and then creates, reads and deletes a silence.
 fn api_flow_spec(url: &str) -> Value {
     let headers = json!({ "authorization": "Bearer {{token}}" });
-    let login = json!({ "email": OWNER_CREDENTIALS.0, "password": OWNER_CREDENTIALS.1 }).to_string();
+    let login =
+        json!({ "email": OWNER_CREDENTIALS.0, "password": OWNER_CREDENTIALS.1 }).to_string();
     let silence = json!({
         "comment": "a check", "matchers": { "monitors": ["nobody"] }, "ends_at": (now() + Duration::from_secs(86_400)).to_string(),
     });

@@ -13,7 +13,10 @@ const PASSPHRASE: (&str, &str) = ("HYPERVERGE_BACKUP_PASSPHRASE", "for this test
 
 /// Waits until all monitors, given as `(name, ID)` pairs, are down and both channels have been
 /// notified.
-pub(crate) async fn wait_for_alerts(testbed: &Testbed, monitors: &[(String, String)]) -> Result<()> {
+pub(crate) async fn wait_for_alerts(
+    testbed: &Testbed,
+    monitors: &[(String, String)],
+) -> Result<()> {
     for (name, id) in monitors {
         let is_down = |state: &MonitorRegions| state.verdict == "down";
         testbed.wait_for_regions(id, &format!("{name} is down"), TIMEOUT, is_down).await?;
@@ -41,7 +44,8 @@ pub(crate) async fn ensure_no_api_leaks(testbed: &Testbed, secrets: &[&str]) -> 
 
 /// Fails if the control plane's data directory, a backup or a log contains one of `secrets`.
 pub(crate) async fn ensure_no_file_leaks(testbed: &Testbed, secrets: &[&str]) -> Result<()> {
-    let backup = testbed.control_plane.database_path().with_file_name("backup").display().to_string();
+    let backup =
+        testbed.control_plane.database_path().with_file_name("backup").display().to_string();
     testbed.control_plane.run_command(&["backup", &backup], &[PASSPHRASE]).await?;
 
     let dir = testbed.control_plane.database_path().parent().context("a folder")?.to_owned();

@@ -1,9 +1,15 @@
 //! Tests that neither the old nor the new value of a named secret appears in the control plane's
 //! files, logs, responses or notifications.
 
-use crate::leaks::{TIMEOUT, ensure_no_api_leaks, ensure_no_file_leaks, ensure_no_notification_leaks, wait_for_alerts};
+use crate::leaks::{
+    TIMEOUT, ensure_no_api_leaks, ensure_no_file_leaks, ensure_no_notification_leaks,
+    wait_for_alerts,
+};
 use crate::planted::{CANARY, EchoTargets, canary_secret};
-use crate::planting::{REGION, create_canary_channels, create_canary_monitors, create_canary_webhook, send_test_notification};
+use crate::planting::{
+    REGION, create_canary_channels, create_canary_monitors, create_canary_webhook,
+    send_test_notification,
+};
 use anyhow::{Result, ensure};
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::{Testbed, TestbedConfig, clock};
@@ -24,13 +30,20 @@ const SETTINGS: [(&str, &str); 2] = [
 #[tokio::test(flavor = "multi_thread")]
 async fn named_secrets_do_not_leak_after_rotation() -> Result<()> {
     let control_plane_env = SETTINGS.into();
-    let setup = TestbedConfig { regions: vec![REGION], control_plane_env, ..TestbedConfig::default() };
+    let setup =
+        TestbedConfig { regions: vec![REGION], control_plane_env, ..TestbedConfig::default() };
     let testbed = Testbed::start(setup).await?;
     let mut targets = EchoTargets::start()?;
     let file = tempfile::NamedTempFile::new_in(env!("CARGO_TARGET_TMPDIR"))?;
     std::fs::write(&file, secret_value(OLD_PREFIX))?;
     create_secret(&testbed, INLINE_SECRET, "value", json!(secret_value(OLD_PREFIX))).await?;
-    create_secret(&testbed, FILE_SECRET, "source", json!(format!("file:{}", file.path().display()))).await?;
+    create_secret(
+        &testbed,
+        FILE_SECRET,
+        "source",
+        json!(format!("file:{}", file.path().display())),
+    )
+    .await?;
     let key = std::mem::replace(&mut targets.tls["key"], json!(secret_reference("key")));
     create_secret(&testbed, "key", "value", key).await?;
 
@@ -46,8 +59,12 @@ async fn named_secrets_do_not_leak_after_rotation() -> Result<()> {
     ensure_no_api_leaks(&testbed, &[CANARY, &targets.key_line]).await?;
 
     std::fs::write(&file, secret_value(NEW_PREFIX))?;
-    testbed.client
-        .patch::<Value>(&format!("secrets/{INLINE_SECRET}"), &json!({ "value": secret_value(NEW_PREFIX) }))
+    testbed
+        .client
+        .patch::<Value>(
+            &format!("secrets/{INLINE_SECRET}"),
+            &json!({ "value": secret_value(NEW_PREFIX) }),
+        )
         .await?;
     for (_, id) in &rotation_monitors {
         testbed.wait_until_up(id, 1, TIMEOUT).await?;
@@ -83,7 +100,10 @@ async fn create_secret(testbed: &Testbed, name: &str, field: &str, content: Valu
 }
 
 /// Creates one monitor per secret, which is only up while its target echoes the rotated value.
-async fn create_rotation_monitors(testbed: &Testbed, targets: &EchoTargets) -> Result<Vec<(String, String)>> {
+async fn create_rotation_monitors(
+    testbed: &Testbed,
+    targets: &EchoTargets,
+) -> Result<Vec<(String, String)>> {
     let mut created = Vec::new();
     for name in [INLINE_SECRET, FILE_SECRET] {
         let spec = json!({
@@ -102,7 +122,8 @@ async fn wait_for_new_checks(testbed: &Testbed, monitors: &[(String, String)]) -
     let now = clock::timestamp();
     for (name, id) in monitors {
         poll_until(&format!("{name} is checked again"), TIMEOUT, async || {
-            let latest: Value = testbed.client.get(&format!("monitors/{id}/results?limit=1")).await?;
+            let latest: Value =
+                testbed.client.get(&format!("monitors/{id}/results?limit=1")).await?;
             // API timestamps have a fixed width, so they can be compared as strings.
             let is_new = latest["items"][0]["due_at"].as_str().is_some_and(|due| *due > *now);
             Ok(if is_new { PollStatus::Ready(()) } else { PollStatus::Pending(latest.to_string()) })
@@ -116,7 +137,8 @@ async fn wait_for_new_checks(testbed: &Testbed, monitors: &[(String, String)]) -
 /// quoted in the error.
 async fn check_invalid_value_rejected(testbed: &Testbed) -> Result<()> {
     let change = json!({ "value": format!("{CANARY}\n{CANARY}") });
-    let response = testbed.client.patch::<Value>(&format!("secrets/{INLINE_SECRET}"), &change).await;
+    let response =
+        testbed.client.patch::<Value>(&format!("secrets/{INLINE_SECRET}"), &change).await;
     ensure!(response.is_err() && !format!("{response:?}").contains(CANARY), "{response:?}");
     Ok(())
 }

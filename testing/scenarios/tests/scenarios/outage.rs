@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_e2e::receiver::{Email, Webhook};
-use hyperverge_e2e::{Testbed, RECIPIENT, TestbedConfig, WEBHOOK_CHANNEL};
+use hyperverge_e2e::{RECIPIENT, Testbed, TestbedConfig, WEBHOOK_CHANNEL};
 use serde_json::json;
 use std::time::Duration;
 
@@ -15,19 +15,26 @@ const QUIET_PERIOD: Duration = Duration::from_secs(8);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn outage_is_detected_and_notified_once() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() })
+            .await?;
     testbed.create_channels().await?;
     let monitor = testbed.create_monitor("checkout", "2s", json!({ "regions": REGIONS })).await?;
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
 
     testbed.target.set_mode(TargetMode::BrokenFor(REGIONS[0].to_owned()));
     let local = testbed
-        .wait_for_incident(&monitor, "a local incident", TIMEOUT, |incident| incident.state == "open")
+        .wait_for_incident(&monitor, "a local incident", TIMEOUT, |incident| {
+            incident.state == "open"
+        })
         .await?;
     ensure!(local.scope == "local", "one region of three is local: {local:?}");
     testbed.wait_for_results(&monitor, &REGIONS, QUIET_PERIOD, TIMEOUT).await?;
     ensure!(testbed.receiver()?.messages()?.is_empty(), "somebody was told of one region alone");
-    ensure!(testbed.client.monitor_regions(&monitor).await?.verdict == "up", "two of three see it up");
+    ensure!(
+        testbed.client.monitor_regions(&monitor).await?.verdict == "up",
+        "two of three see it up"
+    );
 
     testbed.target.set_mode(TargetMode::BrokenForAll);
     let global = testbed
@@ -39,7 +46,9 @@ async fn outage_is_detected_and_notified_once() -> Result<()> {
 
     testbed.target.set_mode(TargetMode::Healthy);
     let resolved = testbed
-        .wait_for_incident(&monitor, "it is resolved", TIMEOUT, |incident| incident.state == "resolved")
+        .wait_for_incident(&monitor, "it is resolved", TIMEOUT, |incident| {
+            incident.state == "resolved"
+        })
         .await?;
     ensure!(resolved.id == local.id && resolved.resolved_at.is_some(), "{resolved:?}");
     testbed.wait_for_notifications(&local.id.to_string(), &["opened", "resolved"], TIMEOUT).await?;

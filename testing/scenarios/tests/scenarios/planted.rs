@@ -56,7 +56,8 @@ impl EchoTargets {
                 let length = request.split(['/', '?']).nth(1).and_then(|part| part.parse().ok());
                 // Make the token differ from the monitor's secrets, so that it is only known from
                 // running the flow.
-                let token = canary_secret(length.unwrap_or(0)).replace(CANARY, &format!("-{CANARY}"));
+                let token =
+                    canary_secret(length.unwrap_or(0)).replace(CANARY, &format!("-{CANARY}"));
                 let body = json!({ "token": token, "request": request }).to_string();
                 format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())
             })?,
@@ -122,13 +123,18 @@ pub(crate) fn channel_config(kind: ChannelKind, secret: &str, targets: &EchoTarg
         (_, "method", _) => json!("POST"),
         (_, "account_sid" | "username", _) | (ChannelKind::Twilio, "api_key", _) => json!("AC1"),
         (_, "from", _) | (_, _, ConfigFieldType::PhoneNumbers) => json!("+15550100000"),
-        (_, _, ConfigFieldType::Flag | ConfigFieldType::Optional(ConfigFieldType::Flag)) => json!(false),
-        (ChannelKind::Alertmanager, "url", _) | (_, _, ConfigFieldType::Optional(ConfigFieldType::Url)) => {
+        (_, _, ConfigFieldType::Flag | ConfigFieldType::Optional(ConfigFieldType::Flag)) => {
+            json!(false)
+        }
+        (ChannelKind::Alertmanager, "url", _)
+        | (_, _, ConfigFieldType::Optional(ConfigFieldType::Url)) => {
             json!(base_url)
         }
         (_, _, ConfigFieldType::EmailAddresses) => json!([RECIPIENT]),
         (ChannelKind::Ntfy, "url", _) => json!(format!("{base_url}/{}", truncate(secret, 64))),
-        (_, _, ConfigFieldType::Url) => json!(format!("{base_url}/webhooks/1/a?token={url_secret}")),
+        (_, _, ConfigFieldType::Url) => {
+            json!(format!("{base_url}/webhooks/1/a?token={url_secret}"))
+        }
         (
             _,
             _,
@@ -138,7 +144,11 @@ pub(crate) fn channel_config(kind: ChannelKind, secret: &str, targets: &EchoTarg
         ) => {
             json!(truncate(secret, MAX_KEY_LEN))
         }
-        (_, _, ConfigFieldType::StringMap | ConfigFieldType::Optional(ConfigFieldType::StringMap)) => {
+        (
+            _,
+            _,
+            ConfigFieldType::StringMap | ConfigFieldType::Optional(ConfigFieldType::StringMap),
+        ) => {
             json!({ "X-Key": secret })
         }
         (_, _, ConfigFieldType::Json | ConfigFieldType::Optional(_)) => {
@@ -154,6 +164,8 @@ pub(crate) fn channel_config(kind: ChannelKind, secret: &str, targets: &EchoTarg
         .iter()
         .filter(|(name, _)| kind != ChannelKind::Alertmanager || !omitted.contains(name));
     Value::Object(
-        fields.map(|(name, form)| ((*name).to_owned(), field_value(name, *form))).collect::<Map<_, _>>(),
+        fields
+            .map(|(name, form)| ((*name).to_owned(), field_value(name, *form)))
+            .collect::<Map<_, _>>(),
     )
 }

@@ -26,8 +26,10 @@ fn start_banner_server(line: String) -> Result<SocketAddr> {
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         // Keep the connections open, because closing one could discard the line.
-        let connections =
-            listener.incoming().flatten().filter(|mut stream| stream.write_all(line.as_bytes()).is_ok());
+        let connections = listener
+            .incoming()
+            .flatten()
+            .filter(|mut stream| stream.write_all(line.as_bytes()).is_ok());
         connections.collect::<Vec<_>>()
     });
     Ok(address)
@@ -49,8 +51,10 @@ fn start_udp_server() -> Result<SocketAddr> {
 fn failing_specs(kind: Kind) -> Result<Vec<Value>> {
     let localhost = Ipv4Addr::LOCALHOST.into();
     let ok_server = targets::start_tcp_server(localhost, |_| response_with_secrets("200 OK"))?;
-    let error_server = targets::start_tcp_server(localhost, |_| response_with_secrets("500 Broken"))?;
-    let banner_server = |prefix: &str| start_banner_server(format!("{prefix} go away, token={CANARY}-token\r\n"));
+    let error_server =
+        targets::start_tcp_server(localhost, |_| response_with_secrets("500 Broken"))?;
+    let banner_server =
+        |prefix: &str| start_banner_server(format!("{prefix} go away, token={CANARY}-token\r\n"));
     let assertions = [
         r#"response.headers["set-cookie"].contains("Secure")"#,
         r#"response.headers["x-auth-token"] == response.json().access_token"#,
@@ -78,10 +82,16 @@ fn failing_specs(kind: Kind) -> Result<Vec<Value>> {
         ],
         Kind::Websocket => vec![json!({ "target": format!("ws://{error_server}/") })],
         Kind::Udp => {
-            vec![json!({ "target": start_udp_server()?, "udp": { "send": "a", "expect": "welcome" } })]
+            vec![
+                json!({ "target": start_udp_server()?, "udp": { "send": "a", "expect": "welcome" } }),
+            ]
         }
-        Kind::Smtp => vec![json!({ "target": banner_server("554")?, "login": { "security": "none" } })],
-        Kind::Imap => vec![json!({ "target": banner_server("* BYE")?, "login": { "security": "none" } })],
+        Kind::Smtp => {
+            vec![json!({ "target": banner_server("554")?, "login": { "security": "none" } })]
+        }
+        Kind::Imap => {
+            vec![json!({ "target": banner_server("* BYE")?, "login": { "security": "none" } })]
+        }
         Kind::Redis => vec![json!({ "target": banner_server("-ERR")? })],
         Kind::Postgres | Kind::Mysql | Kind::Ssh | Kind::Grpc | Kind::Tls => {
             vec![json!({ "target": banner_server("Error:")? })]
@@ -91,7 +101,9 @@ fn failing_specs(kind: Kind) -> Result<Vec<Value>> {
 }
 
 /// Creates the monitors whose targets respond with secrets, and returns their names and IDs.
-pub(crate) async fn create_response_canary_monitors(testbed: &Testbed) -> Result<Vec<(String, String)>> {
+pub(crate) async fn create_response_canary_monitors(
+    testbed: &Testbed,
+) -> Result<Vec<(String, String)>> {
     let mut created = Vec::new();
     for kind in Kind::ALL {
         for (number, mut spec) in failing_specs(kind)?.into_iter().enumerate() {

@@ -64,7 +64,8 @@ pub(crate) async fn create_canary_channels(
 /// Sends a test notification to a receiver that echoes it, and checks that the result contains no
 /// canary.
 pub(crate) async fn send_test_notification(testbed: &Testbed, channel: &str) -> Result<()> {
-    let result: Value = testbed.client.post(&format!("channels/{channel}/test"), &json!({})).await?;
+    let result: Value =
+        testbed.client.post(&format!("channels/{channel}/test"), &json!({})).await?;
     ensure!(!result.to_string().contains(CANARY), "{result}");
     Ok(())
 }

@@ -33,7 +33,9 @@ const MATCHING_METRICS: [&str; 5] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn probe_metrics_match_blackbox_exporter() -> Result<()> {
-    let mut testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let mut testbed =
+        Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
+            .await?;
     let overrides = json!({ "policy": { "stale_after": "3s" }, "notify": [] });
     let monitor = testbed.create_monitor("page", "1s", overrides).await?;
     testbed.wait_until_up(&monitor, 1, TIMEOUT).await?;
@@ -43,7 +45,10 @@ async fn probe_metrics_match_blackbox_exporter() -> Result<()> {
     let types = type_lines(&metrics);
     ensure!(types.len() == 19 && metric_values(&metrics, EXTRA_METRICS[0]).len() == 1, "{metrics}");
     for line in types.iter().filter(|line| !EXTRA_METRICS.iter().any(|name| line.contains(name))) {
-        ensure!(all_type_lines(&blackbox_metrics).contains(line), "blackbox_exporter has no such line: {line}");
+        ensure!(
+            all_type_lines(&blackbox_metrics).contains(line),
+            "blackbox_exporter has no such line: {line}"
+        );
     }
     let http = &blackbox_metrics["http"];
     for name in MATCHING_METRICS {

@@ -102,7 +102,9 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
     testbed.control_plane.start().await?;
     if recorded.credentials.is_some() {
         let users: Value = testbed.client.get("people").await?;
-        ensure!(users["items"][0]["email"] == ADMIN_EMAIL && users["items"][0]["standing"] == "local");
+        ensure!(
+            users["items"][0]["email"] == ADMIN_EMAIL && users["items"][0]["standing"] == "local"
+        );
     }
 
     for agent in &mut testbed.agents {
@@ -126,7 +128,8 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
 
 /// Checks that the upgraded API returns the recorded responses.
 async fn compare_responses(testbed: &Testbed, recorded: &Recording) -> Result<()> {
-    let mut differences = api_snapshot::find_differences(&testbed.client, &recorded.responses).await?;
+    let mut differences =
+        api_snapshot::find_differences(&testbed.client, &recorded.responses).await?;
     differences.retain(|diff| !EXPECTED_DIFFERENCES.lines().any(|line| line == diff.as_str()));
 
     let age = clock::now().duration_since(recorded.agents_stopped_at.parse()?);
@@ -150,8 +153,10 @@ async fn check_credentials(testbed: &Testbed, credentials: &Credentials) -> Resu
     ensure!(token_role(&credentials.derived_token).await? == "admin");
 
     let users: Value = testbed.client.get("people").await?;
-    let admin = users["items"].as_array().into_iter().flatten().find(|user| user["email"] == ADMIN_EMAIL);
-    let path = format!("people/{}", admin.and_then(|user| user["id"].as_str()).context("no admin")?);
+    let admin =
+        users["items"].as_array().into_iter().flatten().find(|user| user["email"] == ADMIN_EMAIL);
+    let path =
+        format!("people/{}", admin.and_then(|user| user["id"].as_str()).context("no admin")?);
     testbed.client.patch::<Value>(&path, &json!({ "role": "viewer" })).await?;
     ensure!(token_role(&credentials.derived_token).await? == "viewer");
     Ok(())
@@ -189,7 +194,11 @@ async fn wait_for_secret_erasure(database: &Path) -> Result<()> {
     let Some(folder) = database.parent().filter(|_| database.exists()) else { return Ok(()) };
     poll_until("no file of the control plane holds a secret", TIMEOUT, async || {
         let (_, found) = find_files_containing(folder, TOKEN)?;
-        Ok(if found.is_empty() { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{found:?}")) })
+        Ok(if found.is_empty() {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(format!("{found:?}"))
+        })
     })
     .await
 }
@@ -226,8 +235,10 @@ async fn wait_for_spooled_results(
     let downtime = recorded.control_plane_stopped_at.as_str()..recorded.agents_stopped_at.as_str();
     poll_until(&format!("the spool of {region} is delivered"), TIMEOUT, async || {
         let results: Value = testbed.client.get(&path).await?;
-        let due_times = results["items"].as_array().into_iter().flatten().map(|result| &result["due_at"]);
-        let delivered = due_times.filter_map(Value::as_str).filter(|due| downtime.contains(due)).count();
+        let due_times =
+            results["items"].as_array().into_iter().flatten().map(|result| &result["due_at"]);
+        let delivered =
+            due_times.filter_map(Value::as_str).filter(|due| downtime.contains(due)).count();
         Ok(if delivered >= 3 {
             PollStatus::Ready(())
         } else {

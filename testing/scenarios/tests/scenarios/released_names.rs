@@ -15,7 +15,8 @@ fn api_is_compatible_with_released_versions() -> Result<()> {
     let current = serde_json::from_slice(&std::fs::read(OPENAPI_FILE)?)?;
     for release in Release::all()? {
         let recorded = installation::read_recording(&release.dir.join("sqlite.tar.gz"))?;
-        let changes = contract::breaking_changes(&recorded.responses[api_snapshot::OPENAPI_PATH], &current);
+        let changes =
+            contract::breaking_changes(&recorded.responses[api_snapshot::OPENAPI_PATH], &current);
         ensure!(changes.is_empty(), "clients rely on this:\n{}", changes.join("\n"));
     }
     Ok(())
@@ -33,7 +34,8 @@ fn released_commands_and_flags_still_exist() -> Result<()> {
 #[test]
 fn released_metrics_keep_their_names_kinds_and_labels() -> Result<()> {
     let recorded = read_from_all_releases("control-plane-metrics.md")?;
-    let binary = Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?).join("hyperverge-control-plane");
+    let binary =
+        Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?).join("hyperverge-control-plane");
     let output = Command::new(binary).arg("metrics").output().context("the table of metrics")?;
     let table = String::from_utf8(output.stdout)?;
     let current: BTreeSet<_> = table.lines().map(without_description).collect();

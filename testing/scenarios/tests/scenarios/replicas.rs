@@ -3,7 +3,7 @@
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::demo::target::TargetMode;
-use hyperverge_e2e::{Testbed, Deployment, TestbedConfig};
+use hyperverge_e2e::{Deployment, Testbed, TestbedConfig};
 use serde_json::json;
 use std::time::Duration;
 
@@ -16,7 +16,11 @@ const FAILOVER_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn incident_resolves_after_replica_is_killed() -> Result<()> {
-    let setup = TestbedConfig { regions: REGIONS.to_vec(), layout: Deployment::SplitRoles, ..TestbedConfig::default() };
+    let setup = TestbedConfig {
+        regions: REGIONS.to_vec(),
+        layout: Deployment::SplitRoles,
+        ..TestbedConfig::default()
+    };
     let mut testbed = Testbed::start(setup).await?;
     testbed.create_channels().await?;
     let monitor = testbed.create_monitor("checkout", "1s", json!({ "regions": REGIONS })).await?;
@@ -36,7 +40,9 @@ async fn incident_resolves_after_replica_is_killed() -> Result<()> {
         })
         .await?;
     ensure!(resolved.id == incident.id, "{resolved:?}");
-    testbed.wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], TIMEOUT).await?;
+    testbed
+        .wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], TIMEOUT)
+        .await?;
     testbed.wait_until_up(&monitor, REGIONS.len(), FAILOVER_TIMEOUT).await?;
     ensure!(testbed.monitor_incidents(&monitor).await?.len() == 1, "one trouble, one incident");
 

@@ -51,7 +51,8 @@ async fn restore_resumes_ingest_without_sending_stale_alert() -> Result<()> {
 
     ensure!(testbed.control_plane.terminate().await?, "the control plane had to be killed");
     let ack_counts: Vec<usize> = acks_by_agent(&testbed)?.iter().map(Vec::len).collect();
-    let output = testbed.control_plane.run_command(&["restore", "--replace", &file], &[PASSPHRASE]).await?;
+    let output =
+        testbed.control_plane.run_command(&["restore", "--replace", &file], &[PASSPHRASE]).await?;
     ensure!(output.contains("checkout opened: for no channel yet"), "{output}");
 
     // Shorten the group wait, so that any stale alert would be sent promptly.
@@ -64,12 +65,20 @@ async fn restore_resumes_ingest_without_sending_stale_alert() -> Result<()> {
 
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     let stored = database.slot_counts().await?;
-    for ((agent, batches), skip) in testbed.agents.iter().zip(acks_by_agent(&testbed)?).zip(ack_counts) {
+    for ((agent, batches), skip) in
+        testbed.agents.iter().zip(acks_by_agent(&testbed)?).zip(ack_counts)
+    {
         let region = agent.region();
         let batches = &batches[skip..];
-        ensure!(batches.iter().all(|batch| batch.number > BATCHES_SINCE_BACKUP), "{region} was not ahead");
+        ensure!(
+            batches.iter().all(|batch| batch.number > BATCHES_SINCE_BACKUP),
+            "{region} was not ahead"
+        );
         let slots = verify_slots_stored(batches, region, &stored, monitor.parse()?)?;
-        print_line(&format!("{region}: {} batches with {slots} checks after the restore", batches.len()));
+        print_line(&format!(
+            "{region}: {} batches with {slots} checks after the restore",
+            batches.len()
+        ));
     }
     drop(database);
     testbed.finish().await

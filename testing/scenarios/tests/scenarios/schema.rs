@@ -11,7 +11,7 @@
 use anyhow::{Context, Result, bail};
 use hyperverge_e2e::database::mark_agents_offline;
 use hyperverge_e2e::installation::{self, API_ROLE};
-use hyperverge_e2e::{OWNER_CREDENTIALS, python_tool, print_line};
+use hyperverge_e2e::{OWNER_CREDENTIALS, print_line, python_tool};
 use std::env::var;
 use std::path::Path;
 use std::time::Duration;
@@ -30,8 +30,10 @@ const GRACE_PERIOD: Duration = Duration::from_secs(120);
 #[tokio::test]
 async fn responses_to_generated_requests_match_schema() -> Result<()> {
     let seed = var("HYPERVERGE_TEST_SEED").unwrap_or_else(|_| DEFAULT_SEED.to_owned());
-    let seconds = var("HYPERVERGE_TEST_SECONDS").unwrap_or_else(|_| DEFAULT_DURATION_SECS.to_owned());
-    let time_limit = Duration::from_secs(seconds.parse().context("HYPERVERGE_TEST_SECONDS")?) + GRACE_PERIOD;
+    let seconds =
+        var("HYPERVERGE_TEST_SECONDS").unwrap_or_else(|_| DEFAULT_DURATION_SECS.to_owned());
+    let time_limit =
+        Duration::from_secs(seconds.parse().context("HYPERVERGE_TEST_SECONDS")?) + GRACE_PERIOD;
 
     let (mut testbed, _) = installation::open(Path::new(INSTALLATION_ARCHIVE)).await?;
     testbed.control_plane.set_roles(Some(API_ROLE));
@@ -46,8 +48,16 @@ async fn responses_to_generated_requests_match_schema() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let mut command = Command::new(python_tool("schemathesis")?);
     command.current_dir(dir.path()).kill_on_drop(true).env("PYTHONPATH", PYTHON_DIR);
-    command.envs([("HYPERVERGE_TEST_EMAIL", OWNER_CREDENTIALS.0), ("HYPERVERGE_TEST_PASSWORD", OWNER_CREDENTIALS.1)]);
-    command.args(["--config-file", &format!("{PYTHON_DIR}/schemathesis.toml"), "run", OPENAPI_FILE]);
+    command.envs([
+        ("HYPERVERGE_TEST_EMAIL", OWNER_CREDENTIALS.0),
+        ("HYPERVERGE_TEST_PASSWORD", OWNER_CREDENTIALS.1),
+    ]);
+    command.args([
+        "--config-file",
+        &format!("{PYTHON_DIR}/schemathesis.toml"),
+        "run",
+        OPENAPI_FILE,
+    ]);
     command.args(["--url", &testbed.control_plane.url(), "--seed", &seed, "--max-time", &seconds]);
 
     let output = tokio::time::timeout(time_limit, command.output()).await;

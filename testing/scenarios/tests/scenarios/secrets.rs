@@ -1,10 +1,14 @@
 //! Tests that secrets in monitors, channels and target responses never appear in the control
 //! plane's files, logs, responses or notifications.
 
-use crate::leaks::{ensure_no_api_leaks, ensure_no_file_leaks, ensure_no_notification_leaks, wait_for_alerts};
+use crate::leaks::{
+    ensure_no_api_leaks, ensure_no_file_leaks, ensure_no_notification_leaks, wait_for_alerts,
+};
 use crate::planted::{CANARY, EchoTargets, canary_secret};
 use crate::planted_answers::create_response_canary_monitors;
-use crate::planting::{REGION, create_canary_channels, create_canary_monitors, create_canary_webhook};
+use crate::planting::{
+    REGION, create_canary_channels, create_canary_monitors, create_canary_webhook,
+};
 use anyhow::{Context, Result, ensure};
 use hyperverge_e2e::{Testbed, TestbedConfig};
 use serde_json::{Value, json};
@@ -14,7 +18,8 @@ const SECRET_LENGTHS: [usize; 3] = [8, 80, 4_000];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn canary_secrets_do_not_leak() -> Result<()> {
-    let testbed = Testbed::start(TestbedConfig { regions: vec![REGION], ..TestbedConfig::default() }).await?;
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec![REGION], ..TestbedConfig::default() }).await?;
     create_canary_webhook(&testbed, &format!("{CANARY}-channel")).await?;
     let targets = EchoTargets::start()?;
     let secrets = SECRET_LENGTHS.map(canary_secret);
@@ -28,7 +33,9 @@ async fn canary_secrets_do_not_leak() -> Result<()> {
 
     let (_, monitor_id) = monitors.first().context("a monitor")?;
     let change = json!({ "http": { "auth": { "bearer": format!("{CANARY} not a token") } } });
-    ensure!(testbed.client.patch::<Value>(&format!("monitors/{monitor_id}"), &change).await.is_err());
+    ensure!(
+        testbed.client.patch::<Value>(&format!("monitors/{monitor_id}"), &change).await.is_err()
+    );
     ensure_no_api_leaks(&testbed, &[CANARY, &targets.key_line]).await?;
     testbed.client.delete(&format!("monitors/{monitor_id}")).await?;
     ensure_no_file_leaks(&testbed, &[CANARY, &targets.key_line, &keys[0], &keys[1]]).await?;

@@ -36,7 +36,11 @@ impl CliRunner {
             .output()
             .await?;
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-        Ok(CommandOutput { code: output.status.code(), stdout: text(output.stdout), stderr: text(output.stderr) })
+        Ok(CommandOutput {
+            code: output.status.code(),
+            stdout: text(output.stdout),
+            stderr: text(output.stderr),
+        })
     }
 
     /// Runs a command that must succeed, and returns its standard output.
@@ -52,7 +56,12 @@ impl CliRunner {
     }
 
     /// Runs a command that must exit with `code` and print each of `messages` to standard error.
-    pub(crate) async fn expect_failure(&self, args: &[&str], code: i32, messages: &[&str]) -> Result<()> {
+    pub(crate) async fn expect_failure(
+        &self,
+        args: &[&str],
+        code: i32,
+        messages: &[&str],
+    ) -> Result<()> {
         let output = self.run(args).await?;
         ensure!(output.code == Some(code), "{args:?}: {output:?}");
         for message in messages {

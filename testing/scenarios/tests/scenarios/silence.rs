@@ -25,7 +25,9 @@ const OBSERVATION_PERIOD: Duration = Duration::from_secs(40);
 async fn offline_region_is_unknown_without_monitor_alert() -> Result<()> {
     let regions = [KILLED_REGION, STOPPED_REGION].into_iter().chain(REGIONS).collect();
     let control_plane_env = vec![("HYPERVERGE_LIVENESS__GRACE", "5s")];
-    let mut testbed = Testbed::start(TestbedConfig { regions, control_plane_env, ..TestbedConfig::default() }).await?;
+    let mut testbed =
+        Testbed::start(TestbedConfig { regions, control_plane_env, ..TestbedConfig::default() })
+            .await?;
     testbed.create_channels().await?;
     let spec = json!({ "policy": { "stale_after": "5s" } });
     let monitor = testbed.create_monitor("checkout", "1s", spec).await?;
@@ -35,7 +37,8 @@ async fn offline_region_is_unknown_without_monitor_alert() -> Result<()> {
     // target.
     testbed.agent(KILLED_REGION)?.kill().await?;
     ensure!(testbed.agent(STOPPED_REGION)?.terminate().await?, "the agent had to be killed");
-    let is_offline = |item: &RegionState| [KILLED_REGION, STOPPED_REGION].contains(&item.region.as_str());
+    let is_offline =
+        |item: &RegionState| [KILLED_REGION, STOPPED_REGION].contains(&item.region.as_str());
     let is_expected = |regions: &MonitorRegions| {
         let state = |item: &RegionState| if is_offline(item) { "unknown" } else { "up" };
         regions.verdict == "up" && regions.items.iter().all(|item| item.state == state(item))

@@ -24,7 +24,12 @@ async fn status_page_is_served_during_database_outage() -> Result<()> {
     let downtime = Duration::from_secs(seconds.parse().context("HYPERVERGE_TEST_SECONDS")?);
     let mut servers = PostgresPair::start().await?;
     let database_url = Some(servers.urls());
-    let testbed = Testbed::start(TestbedConfig { regions: vec![REGION], database_url, ..TestbedConfig::default() }).await?;
+    let testbed = Testbed::start(TestbedConfig {
+        regions: vec![REGION],
+        database_url,
+        ..TestbedConfig::default()
+    })
+    .await?;
     let monitor = testbed.create_monitor("shop", "1s", json!({ "notify": [] })).await?;
     testbed.wait_until_up(&monitor, 1, TIMEOUT).await?;
 

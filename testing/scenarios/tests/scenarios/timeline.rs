@@ -34,12 +34,20 @@ fn ground_truth_model_passes_unit_tests() -> Result<()> {
 
 #[test]
 fn teams_only_receive_alerts_for_their_monitors() -> Result<()> {
-    run_python_module(&["harness.features.on_call", &required_env("HYPERVERGE_TEST_BIN_DIR")?, "teams"])
+    run_python_module(&[
+        "harness.features.on_call",
+        &required_env("HYPERVERGE_TEST_BIN_DIR")?,
+        "teams",
+    ])
 }
 
 #[test]
 fn escalation_survives_crash_and_stops_when_acknowledged() -> Result<()> {
-    run_python_module(&["harness.features.on_call", &required_env("HYPERVERGE_TEST_BIN_DIR")?, "escalation"])
+    run_python_module(&[
+        "harness.features.on_call",
+        &required_env("HYPERVERGE_TEST_BIN_DIR")?,
+        "escalation",
+    ])
 }
 
 #[test]
@@ -54,7 +62,11 @@ fn discovery_tracks_target_list_changes() -> Result<()> {
 
 #[test]
 fn quantiles_and_events_match_generated_checks() -> Result<()> {
-    run_python_module(&["harness.benchmarks.regions", &required_env("HYPERVERGE_TEST_BIN_DIR")?, "--small"])
+    run_python_module(&[
+        "harness.benchmarks.regions",
+        &required_env("HYPERVERGE_TEST_BIN_DIR")?,
+        "--small",
+    ])
 }
 
 #[test]

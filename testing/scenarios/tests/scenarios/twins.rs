@@ -7,8 +7,8 @@
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Page;
 use hyperverge_cli::demo::target::TargetMode;
-use hyperverge_cli::wait::{PollStatus, poll_until, poll_api_until};
-use hyperverge_e2e::{Testbed, Deployment, TestbedConfig, print_line};
+use hyperverge_cli::wait::{PollStatus, poll_api_until, poll_until};
+use hyperverge_e2e::{Deployment, Testbed, TestbedConfig, print_line};
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -91,21 +91,29 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
 
     let mut before = Checkpoint::default();
     for run in 1..=runs {
-        before = run_outage(&testbed, &monitors, &before).await.with_context(|| format!("run {run}"))?;
+        before =
+            run_outage(&testbed, &monitors, &before).await.with_context(|| format!("run {run}"))?;
     }
     ensure_both_replicas_ingested(&testbed).await?;
     print_line(&format!("{runs} outages of {MONITOR_COUNT} monitors: one group and one page each"));
     testbed.finish().await
 }
 
-async fn run_outage(testbed: &Testbed, monitors: &[String], before: &Checkpoint) -> Result<Checkpoint> {
+async fn run_outage(
+    testbed: &Testbed,
+    monitors: &[String],
+    before: &Checkpoint,
+) -> Result<Checkpoint> {
     testbed.target.set_mode(TargetMode::BrokenForAll);
-    wait_for_incidents(testbed, monitors, before, "down", |incident| incident.verdict == "down").await?;
+    wait_for_incidents(testbed, monitors, before, "down", |incident| incident.verdict == "down")
+        .await?;
     wait_for_notifications(testbed, before, &["opened"]).await?;
 
     testbed.target.set_mode(TargetMode::Healthy);
-    let incidents =
-        wait_for_incidents(testbed, monitors, before, "over", |incident| incident.state == "resolved").await?;
+    let incidents = wait_for_incidents(testbed, monitors, before, "over", |incident| {
+        incident.state == "resolved"
+    })
+    .await?;
     let lead = wait_for_notifications(testbed, before, &["opened", "resolved"]).await?;
 
     let group = wait_for_resolved_group(testbed, before).await?;
@@ -149,7 +157,8 @@ async fn wait_for_incidents(
         }
 
         let matching = by_monitor.values().filter(|incident| predicate(incident)).count();
-        let is_complete = matching == monitors.len() && monitors.iter().all(|id| by_monitor.contains_key(id));
+        let is_complete =
+            matching == monitors.len() && monitors.iter().all(|id| by_monitor.contains_key(id));
         Ok(if is_complete {
             PollStatus::Ready(by_monitor.into_values().collect())
         } else {
@@ -161,7 +170,11 @@ async fn wait_for_incidents(
 
 /// Waits until each channel has received `kinds` since `before`, all for the same incident. Returns
 /// that incident's ID.
-async fn wait_for_notifications(testbed: &Testbed, before: &Checkpoint, kinds: &[&str]) -> Result<String> {
+async fn wait_for_notifications(
+    testbed: &Testbed,
+    before: &Checkpoint,
+    kinds: &[&str],
+) -> Result<String> {
     poll_until(&format!("each channel was told {kinds:?}"), TIMEOUT, async || {
         let webhooks = testbed.receiver()?.webhooks()?.split_off(before.webhook_count);
         let emails = testbed.receiver()?.emails()?.split_off(before.email_count);
@@ -174,7 +187,10 @@ async fn wait_for_notifications(testbed: &Testbed, before: &Checkpoint, kinds: &
         }
         for received in [&webhook_kinds, &email_kinds] {
             let is_prefix = received.iter().zip(kinds).all(|(actual, kind)| actual == kind);
-            ensure!(is_prefix && received.len() <= kinds.len(), "wanted {kinds:?}, but was told {received:?}");
+            ensure!(
+                is_prefix && received.len() <= kinds.len(),
+                "wanted {kinds:?}, but was told {received:?}"
+            );
         }
 
         let leads: BTreeSet<&str> = webhooks.iter().map(|webhook| webhook.incident_id()).collect();
@@ -196,7 +212,8 @@ async fn wait_for_resolved_group(testbed: &Testbed, before: &Checkpoint) -> Resu
         let mut new_groups: Vec<Group> =
             page.items.into_iter().filter(|group| !before.groups.contains(&group.id)).collect();
         ensure!(new_groups.len() <= 1, "one outage, {} groups: {new_groups:?}", new_groups.len());
-        let is_complete = |group: &Group| group.state == "resolved" && group.member_count == MONITOR_COUNT;
+        let is_complete =
+            |group: &Group| group.state == "resolved" && group.member_count == MONITOR_COUNT;
         Ok(match new_groups.pop() {
             Some(group) if is_complete(&group) => PollStatus::Ready(group),
             other => PollStatus::Pending(format!("{other:?}")),

@@ -3,14 +3,14 @@
 use super::process::Process;
 use super::spool::SealContext;
 use super::{Action, Agent, AgentSet, Boot, Check, Disk, DownlinkMessage, UplinkMessage};
-use crate::world::topology::{Topology, MonitorIndex};
+use crate::world::topology::{MonitorIndex, Topology};
 use crate::world::truth::CheckResponse;
-use result_row::to_result_row;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::limits::CLOCK_JUMP_THRESHOLD_MS;
 use hyperverge_agent_core::missed::MissedRange;
 use hyperverge_agent_core::schedule::{AssignedMonitor, Effect, Ticket};
 use hyperverge_agent_core::session::Effect as Asked;
+use result_row::to_result_row;
 use std::sync::Arc;
 
 mod result_row;
@@ -85,7 +85,11 @@ impl Agent {
     }
 
     /// Handles the loss of the connection.
-    pub fn handle_disconnected(&mut self, topology: &Topology, now: i64) -> (Vec<Action>, Option<i64>) {
+    pub fn handle_disconnected(
+        &mut self,
+        topology: &Topology,
+        now: i64,
+    ) -> (Vec<Action>, Option<i64>) {
         self.with_process(topology, now, |process, host| {
             process.handle_connection_lost(host);
             process.tick(host);
@@ -99,8 +103,13 @@ impl Agent {
         handler: impl FnOnce(&mut Process, &mut HostContext<'_>),
     ) -> (Vec<Action>, Option<i64>) {
         let Some(process) = &mut self.process else { return (Vec::new(), None) };
-        let mut host =
-            HostContext { disk: &mut self.disk, boot: self.boot, topology, now, actions: Vec::new() };
+        let mut host = HostContext {
+            disk: &mut self.disk,
+            boot: self.boot,
+            topology,
+            now,
+            actions: Vec::new(),
+        };
         if !process.started {
             process.started = true;
             if let Some(set) = host.disk.set.clone() {
@@ -212,12 +221,12 @@ impl Process {
                 Asked::SendHeartbeat { boot_ms } => {
                     host.actions.push(Action::Send(UplinkMessage::Heartbeat { boot_ms }));
                 }
-                Asked::SendBatch { lane, number } => {
-                    match host.disk.batches.get(&(lane, number)) {
-                        Some(batch) => host.actions.push(Action::Send(UplinkMessage::Batch(batch.clone()))),
-                        None => self.session.handle_batch_lost(lane, number),
+                Asked::SendBatch { lane, number } => match host.disk.batches.get(&(lane, number)) {
+                    Some(batch) => {
+                        host.actions.push(Action::Send(UplinkMessage::Batch(batch.clone())))
                     }
-                }
+                    None => self.session.handle_batch_lost(lane, number),
+                },
                 Asked::ClockSample { sent_boot_ms, control_ms } => {
                     self.handle_clock_sample(sent_boot_ms, control_ms, host)
                 }
@@ -256,7 +265,9 @@ impl Process {
         match message {
             DownlinkMessage::Welcome(welcome) => self.session.handle_welcome(welcome),
             DownlinkMessage::HeartbeatReply(reply) => self.session.handle_heartbeat_reply(reply),
-            DownlinkMessage::BatchAcknowledged(acknowledged) => self.session.handle_acknowledged(acknowledged),
+            DownlinkMessage::BatchAcknowledged(acknowledged) => {
+                self.session.handle_acknowledged(acknowledged)
+            }
             DownlinkMessage::Rejected(refusal) => self.session.handle_rejection(refusal, boot_ms),
             DownlinkMessage::AssignmentSet(set) => {
                 if set.version > self.set_version {
@@ -268,13 +279,19 @@ impl Process {
             // A rejected confirmation request can be ignored, because the scheduled checks still
             // confirm the failure.
             DownlinkMessage::ConfirmationRequest(request) => {
-                let _rejected = self.schedule.handle_confirmation(*request, self.now(host.boot, host.now));
+                let _rejected =
+                    self.schedule.handle_confirmation(*request, self.now(host.boot, host.now));
             }
             DownlinkMessage::Closed => self.handle_connection_lost(host),
         }
     }
 
-    fn handle_clock_sample(&mut self, sent_boot_ms: i64, control_ms: i64, host: &mut HostContext<'_>) {
+    fn handle_clock_sample(
+        &mut self,
+        sent_boot_ms: i64,
+        control_ms: i64,
+        host: &mut HostContext<'_>,
+    ) {
         let received_ms = host.boot.uptime_ms(host.now);
         let old_offset = self.clock.offset_us();
         self.clock.handle_sample(sent_boot_ms * 1_000, received_ms * 1_000, control_ms);
@@ -288,7 +305,10 @@ impl Process {
                 }
                 self.persist_clock_offset(host);
             }
-            Some(old_offset) if old_offset.abs_diff(new_offset) > CLOCK_JUMP_THRESHOLD_MS.unsigned_abs() * 1_000 => {
+            Some(old_offset)
+                if old_offset.abs_diff(new_offset)
+                    > CLOCK_JUMP_THRESHOLD_MS.unsigned_abs() * 1_000 =>
+            {
                 self.persist_clock_offset(host);
             }
             Some(_) => {}

@@ -12,7 +12,7 @@ use crate::scenario::FaultKind;
 use crate::world::topology::{AgentIndex, MonitorIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::clock::SavedOffset;
-use hyperverge_agent_core::schedule::{ConfirmationRound, ConfirmationCheck, Ticket};
+use hyperverge_agent_core::schedule::{ConfirmationCheck, ConfirmationRound, Ticket};
 use hyperverge_protocol::wire::{BatchAcknowledged, HeartbeatReply, Refusal, ResultBatch, Welcome};
 use std::sync::Arc;
 

@@ -10,7 +10,8 @@ use hyperverge_agent_core::schedule::{ConcurrencyLimits, Now, ResumeState, Sched
 use hyperverge_agent_core::session::Session;
 
 /// The production agent's default concurrency limits.
-const CONCURRENCY_LIMITS: ConcurrencyLimits = ConcurrencyLimits { in_flight: 2_000, per_target: 500 };
+const CONCURRENCY_LIMITS: ConcurrencyLimits =
+    ConcurrencyLimits { in_flight: 2_000, per_target: 500 };
 
 /// A running agent process.
 #[derive(Debug)]
@@ -37,7 +38,8 @@ impl Process {
     pub(super) fn new(disk: &Disk, boot: Boot, now: i64) -> Self {
         let clock = ControlClock::resume(saved_offset(disk), &boot.id);
         let resume = disk.resume();
-        let initial_resume = if clock.is_synced() { resume.clone() } else { ResumeState::default() };
+        let initial_resume =
+            if clock.is_synced() { resume.clone() } else { ResumeState::default() };
         let pending_batches = |lane| disk.spool.unacked_numbers(lane).collect::<Vec<_>>();
         Self {
             schedule: Schedule::new(CONCURRENCY_LIMITS, initial_resume),

@@ -7,7 +7,9 @@ use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::clock::SavedOffset;
 use hyperverge_agent_core::missed::MissedRange;
 use hyperverge_agent_core::schedule::ResumeState;
-use hyperverge_agent_core::spool::{Admission, ReconcileOutcome, SealedBatch, Spool, SpoolLimits, apply_admission};
+use hyperverge_agent_core::spool::{
+    Admission, ReconcileOutcome, SealedBatch, Spool, SpoolLimits, apply_admission,
+};
 use hyperverge_protocol::wire::{MissedSlots, ResultBatch};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,7 +47,8 @@ impl Disk {
     /// Returns the slots that earlier processes have already accounted for.
     pub(super) fn resume(&self) -> ResumeState {
         let complete_through = self.spool.complete_through_ms();
-        let mut resume = ResumeState { complete_through_ms: complete_through, ..ResumeState::default() };
+        let mut resume =
+            ResumeState { complete_through_ms: complete_through, ..ResumeState::default() };
         for row in self.batches_past_watermark.iter().flat_map(|batch| &batch.rows) {
             if Some(row.due_us / 1_000) > complete_through && row.burst_id.is_empty() {
                 let monitor = Uuid::from_slice(&row.monitor_id).unwrap_or_default();
@@ -68,7 +71,9 @@ impl Disk {
         let mut gaps = Vec::new();
         let rows = match admission {
             Admission::All => draft.rows,
-            Admission::FailuresOnly | Admission::Nothing => apply_admission(draft.rows, admission, &mut gaps),
+            Admission::FailuresOnly | Admission::Nothing => {
+                apply_admission(draft.rows, admission, &mut gaps)
+            }
         };
         missed.extend(gaps);
         if admission == Admission::Nothing {
@@ -128,13 +133,18 @@ impl Disk {
         }
 
         let watermark = self.spool.complete_through_ms().unwrap_or(i64::MIN);
-        self.batches_past_watermark.retain(|batch| batch.rows.iter().any(|row| row.due_us / 1_000 > watermark));
+        self.batches_past_watermark
+            .retain(|batch| batch.rows.iter().any(|row| row.due_us / 1_000 > watermark));
         self.batches.insert((lane, number), batch);
         while self.spool.poll_deletable().is_some() {}
     }
 
     /// Removes and returns a batch that the control plane has acknowledged.
-    pub(super) fn take_acknowledged(&mut self, lane: Lane, number: u64) -> Option<Arc<ResultBatch>> {
+    pub(super) fn take_acknowledged(
+        &mut self,
+        lane: Lane,
+        number: u64,
+    ) -> Option<Arc<ResultBatch>> {
         self.spool.handle_acknowledged(lane, number);
         while self.spool.poll_deletable().is_some() {}
         self.batches.remove(&(lane, number))

@@ -48,17 +48,23 @@ impl FaultGenerator<'_> {
     pub(super) fn false_failures(mut self, kinds: &[&'static str]) -> Vec<Value> {
         let count = self.fleet.region_count();
         let max_faulty = (count / 2).max(1);
-        let faulty_count = if self.random.chance(0.3) { self.random.between(1, max_faulty) } else { 1 };
+        let faulty_count =
+            if self.random.chance(0.3) { self.random.between(1, max_faulty) } else { 1 };
         let kind = self.pick_kind(kinds);
         let duration_ms = self.pick_duration_ms();
         let faulty_regions = self.pick_regions(faulty_count);
         let mut faults = vec![self.fault(kind, duration_ms, json!({ "regions": faulty_regions }))];
 
         if self.random.chance(0.25) {
-            let others = self.fleet.region_names.iter().filter(|region| !faulty_regions.contains(region));
+            let others =
+                self.fleet.region_names.iter().filter(|region| !faulty_regions.contains(region));
             let partitioned: Vec<&String> = others.skip(1).collect();
             if !partitioned.is_empty() {
-                faults.push(self.fault("partition", duration_ms, json!({ "regions": partitioned })));
+                faults.push(self.fault(
+                    "partition",
+                    duration_ms,
+                    json!({ "regions": partitioned }),
+                ));
             }
         }
         faults
@@ -87,7 +93,8 @@ impl FaultGenerator<'_> {
         let kind = self.pick_kind(&FALSE_FAILURE_KINDS);
         let duration_ms = self.pick_duration_ms();
         let regions = self.pick_regions(1);
-        let first_agents: Vec<String> = regions.iter().map(|region| format!("{region}-1")).collect();
+        let first_agents: Vec<String> =
+            regions.iter().map(|region| format!("{region}-1")).collect();
         let selector = if self.random.chance(0.5) {
             json!({ "regions": regions })
         } else {

@@ -4,7 +4,7 @@ use super::CAMPAIGN_SIZE;
 use super::fleet::Fleet;
 use super::kind::{Kind, generate_faults};
 use crate::random::{Random, Stream};
-use crate::scenario::{ScenarioFile, Scenario, ScenarioError, read};
+use crate::scenario::{Scenario, ScenarioError, ScenarioFile, read};
 use serde_json::json;
 
 /// Fault-free time at the start of a case, during which all monitors are assigned and become
@@ -49,7 +49,8 @@ impl Case {
             "control": { "replicas": fleet.replicas },
             "faults": faults,
         });
-        let text = toml::to_string(&file).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
+        let text =
+            toml::to_string(&file).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
         Ok(Self { number, kind, scenario: read(&text, "made-up")? })
     }
 
@@ -70,7 +71,8 @@ impl Case {
             }
         }
 
-        let text = toml::to_string(&file).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
+        let text =
+            toml::to_string(&file).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
         read(&text, &self.scenario.name)
     }
 }

@@ -20,7 +20,9 @@ use super::case::{Case, ProbeConfig};
 use super::scoring::{SentAlert, hyperverge_alerts, rule_alerts};
 use super::shown::AttachedRules;
 use crate::rule::Rule;
-use crate::rules::{ProbeAgreement, HalfOfRegions, ConsecutiveFailures, Prometheus, ReportingMajority};
+use crate::rules::{
+    ConsecutiveFailures, HalfOfRegions, ProbeAgreement, Prometheus, ReportingMajority,
+};
 use crate::scenario::{Scenario, ScenarioError, to_millis};
 use crate::world::{Options, RetryPolicy, World};
 
@@ -36,14 +38,17 @@ pub(super) struct ContenderRun {
 }
 
 /// openstatus makes four attempts, with a delay that starts at 500 ms and grows by 50% each time.
-const OPENSTATUS_RETRIES: RetryPolicy = RetryPolicy { max_attempts: 4, initial_delay_ms: 500, backoff_percent: 50 };
+const OPENSTATUS_RETRIES: RetryPolicy =
+    RetryPolicy { max_attempts: 4, initial_delay_ms: 500, backoff_percent: 50 };
 /// OneUptime makes three attempts, one second apart.
-const ONEUPTIME_RETRIES: RetryPolicy = RetryPolicy { max_attempts: 3, initial_delay_ms: 1_000, backoff_percent: 0 };
+const ONEUPTIME_RETRIES: RetryPolicy =
+    RetryPolicy { max_attempts: 3, initial_delay_ms: 1_000, backoff_percent: 0 };
 
 /// Runs the case with HyperVerge. Returns the final world, HyperVerge's result, and the other
 /// rules' results on the same observations.
 pub(super) fn run_hyperverge(case: &Case) -> (World, ContenderRun, Vec<ContenderRun>) {
-    let mut world = World::new(&case.scenario, Options { seed: case.scenario.seed, alerting_enabled: true });
+    let mut world =
+        World::new(&case.scenario, Options { seed: case.scenario.seed, alerting_enabled: true });
     let watchers = AttachedRules::attach(&mut world);
     world.run();
     let name = "HyperVerge".to_owned();
@@ -71,11 +76,17 @@ fn scheduled_rules() -> Vec<Box<dyn Rule>> {
 
 /// Runs the other contenders, each with its own probes. `scheduled_fraction` is the fraction of
 /// HyperVerge's probes that were scheduled checks.
-pub(super) fn run_competitors(case: &Case, scheduled_fraction: f64) -> Result<Vec<ContenderRun>, ScenarioError> {
+pub(super) fn run_competitors(
+    case: &Case,
+    scheduled_fraction: f64,
+) -> Result<Vec<ContenderRun>, ScenarioError> {
     let scale = |interval: i64| scale_interval(interval, scheduled_fraction);
     let all_regions = case.with_intervals(|monitor| {
         let min_interval = to_millis(monitor.spec.timeout());
-        ProbeConfig { interval_ms: scale(to_millis(monitor.spec.interval)).max(min_interval), single_region: None }
+        ProbeConfig {
+            interval_ms: scale(to_millis(monitor.spec.interval)).max(min_interval),
+            single_region: None,
+        }
     })?;
 
     let regions = case.scenario.regions.len();

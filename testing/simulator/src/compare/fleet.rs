@@ -50,14 +50,17 @@ impl Fleet {
     /// 5 share a provider.
     pub(super) fn generate(shape: &FleetShape, random: &mut Random) -> Self {
         let (min_regions, max_regions) = shape.region_range;
-        let region_names: Vec<String> =
-            (1..=random.between(min_regions, max_regions)).map(|number| format!("region-{number}")).collect();
+        let region_names: Vec<String> = (1..=random.between(min_regions, max_regions))
+            .map(|number| format!("region-{number}"))
+            .collect();
         let region_entries = region_names.iter().map(|name| region_entry(name, random)).collect();
         let shared_provider_count = random.between(3, 5);
         let monitor_count = random.between(6, 12);
-        let monitor_names: Vec<String> = (1..=monitor_count).map(|number| format!("monitor-{number}")).collect();
-        let monitor_entries =
-            (1..=monitor_count).map(|number| monitor_entry(number, number <= shared_provider_count, shape, random)).collect();
+        let monitor_names: Vec<String> =
+            (1..=monitor_count).map(|number| format!("monitor-{number}")).collect();
+        let monitor_entries = (1..=monitor_count)
+            .map(|number| monitor_entry(number, number <= shared_provider_count, shape, random))
+            .collect();
         let replicas = random.between(1, 2);
         Self {
             region_names,
@@ -80,7 +83,12 @@ fn region_entry(name: &str, random: &mut Random) -> Value {
     })
 }
 
-fn monitor_entry(number: i64, shares_provider: bool, shape: &FleetShape, random: &mut Random) -> Value {
+fn monitor_entry(
+    number: i64,
+    shares_provider: bool,
+    shape: &FleetShape,
+    random: &mut Random,
+) -> Value {
     let interval = random.choose(&[10, 30, 60]).copied().unwrap_or(30);
     let timeout = if interval == 10 { 5 } else { 10 };
     let mut entry = json!({

@@ -12,14 +12,19 @@ pub struct MissedGoal {
     pub number: u64,
     pub kind: &'static str,
     #[serde(rename = "what")]
-pub description: &'static str,
+    pub description: &'static str,
     /// Number of alerts involved, or 0 if the alert was missing.
     pub pages: u64,
 }
 
 /// Returns the goals missed by HyperVerge, whose score is first in `scores`. The delay goal applies
 /// to the whole campaign, so it isn't checked here.
-pub(super) fn missed_goals(number: u64, case: &Case, label: &Label, scores: &[RuleScore]) -> Vec<MissedGoal> {
+pub(super) fn missed_goals(
+    number: u64,
+    case: &Case,
+    label: &Label,
+    scores: &[RuleScore],
+) -> Vec<MissedGoal> {
     let Some(RuleScore { score, .. }) = scores.first() else { return Vec::new() };
     let alert_required = label.expectation == AlertExpectation::Required;
     let rules = [

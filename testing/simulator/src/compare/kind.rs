@@ -6,7 +6,7 @@
 //! To add a kind, add a variant, list it in [`Kind::ALL`], and give it a name and a script. Also
 //! specify a fleet shape if the default doesn't fit.
 
-use super::fleet::{Fleet, PROVIDER_NETWORK, FleetShape};
+use super::fleet::{Fleet, FleetShape, PROVIDER_NETWORK};
 use crate::random::Random;
 use serde_json::{Map, Value, json};
 
@@ -88,19 +88,32 @@ impl Kind {
     /// Returns the fleet shape that this kind of fault requires.
     pub(super) fn shape(self, random: &mut Random) -> FleetShape {
         match self {
-            Self::TwoAgents => FleetShape { region_range: (3, 3), quorum: json!("majority"), faulty_regions: 2 },
+            Self::TwoAgents => {
+                FleetShape { region_range: (3, 3), quorum: json!("majority"), faulty_regions: 2 }
+            }
             Self::SmallQuorum if random.chance(0.5) => {
                 FleetShape { region_range: (3, 5), quorum: json!("any"), faulty_regions: 1 }
             }
-            Self::SmallQuorum => FleetShape { region_range: (3, 5), quorum: json!({ "count": 2 }), faulty_regions: 2 },
-            Self::SingleRegion => FleetShape { region_range: (1, 1), quorum: json!("majority"), faulty_regions: 1 },
+            Self::SmallQuorum => FleetShape {
+                region_range: (3, 5),
+                quorum: json!({ "count": 2 }),
+                faulty_regions: 2,
+            },
+            Self::SingleRegion => {
+                FleetShape { region_range: (1, 1), quorum: json!("majority"), faulty_regions: 1 }
+            }
             _ => FleetShape::default(),
         }
     }
 }
 
 /// Generates the scenario entries for a fault of `kind` in `fleet`, starting at `start_ms`.
-pub(super) fn generate_faults(kind: Kind, fleet: &Fleet, start_ms: i64, random: &mut Random) -> Vec<Value> {
+pub(super) fn generate_faults(
+    kind: Kind,
+    fleet: &Fleet,
+    start_ms: i64,
+    random: &mut Random,
+) -> Vec<Value> {
     let generator = FaultGenerator { fleet, start_ms, random };
     match kind {
         Kind::GlobalImmediate => generator.global_immediate(),
@@ -224,7 +237,11 @@ impl FaultGenerator<'_> {
         let up = format!("{}ms", self.random.between(5_000, 120_000));
         let duration_ms = self.random.between(240_000, 900_000);
         let monitors = self.pick_monitors(1);
-        vec![self.fault("flap", duration_ms, json!({ "monitors": monitors, "down": down, "up": up }))]
+        vec![self.fault(
+            "flap",
+            duration_ms,
+            json!({ "monitors": monitors, "down": down, "up": up }),
+        )]
     }
 
     fn certificate(mut self) -> Vec<Value> {
@@ -237,7 +254,8 @@ impl FaultGenerator<'_> {
     fn partial(mut self) -> Vec<Value> {
         let (min, max) =
             [(1, 5), (10, 60), (75, 95)][usize::try_from(self.random.between(0, 2)).unwrap_or(0)];
-        let failure_rate = f64::from(i32::try_from(self.random.between(min, max)).unwrap_or(1)) / 100.0;
+        let failure_rate =
+            f64::from(i32::try_from(self.random.between(min, max)).unwrap_or(1)) / 100.0;
         let duration_ms = self.random.between(300_000, 900_000);
         let kind = self.pick_kind(&["status", "reset"]);
         let monitors = self.pick_monitors(1);

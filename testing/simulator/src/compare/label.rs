@@ -8,10 +8,10 @@
 //! | Reaches the quorum for longer than the interval plus the required consecutive checks | Required |
 //! | Anything in between | Optional |
 
-use crate::scenario::{FaultKind, Component, to_millis};
+use crate::scenario::{Component, FaultKind, to_millis};
 use crate::world::World;
 use crate::world::topology::{MonitorConfig, MonitorIndex};
-use crate::world::truth::{FaultEffect, FailureLevel};
+use crate::world::truth::{FailureLevel, FaultEffect};
 
 /// Longest outage that a user would mistake for packet loss.
 const MAX_BLIP_MS: i64 = 3_000;
@@ -71,22 +71,37 @@ pub(super) fn from_world(world: &World) -> Label {
     let extents = &world.truth.effects;
     let from = extents.iter().map(|extent| extent.from).min().unwrap_or(0);
     let until = extents.iter().map(|extent| extent.until).max().unwrap_or(0);
-    let no_alert =
-        Label { expectation: AlertExpectation::Forbidden, failing: Vec::new(), from, until, target_delay: None, fails_immediately: true };
-    let Some(extent) = extents.iter().find(|extent| extent.kind.component() == Component::Target) else {
+    let no_alert = Label {
+        expectation: AlertExpectation::Forbidden,
+        failing: Vec::new(),
+        from,
+        until,
+        target_delay: None,
+        fails_immediately: true,
+    };
+    let Some(extent) = extents.iter().find(|extent| extent.kind.component() == Component::Target)
+    else {
         return no_alert;
     };
 
     let reaches_quorum = |monitor: &MonitorIndex| {
         let config = &world.topology.monitors[*monitor];
-        extent.failure == FailureLevel::Down && count_failing_regions(extent, config) >= config.quorum
+        extent.failure == FailureLevel::Down
+            && count_failing_regions(extent, config) >= config.quorum
     };
-    let failing: Vec<MonitorIndex> = extent.monitors.iter().copied().filter(reaches_quorum).collect();
-    let expectations = failing.iter().map(|monitor| alert_expectation(world, extent, &world.topology.monitors[*monitor]));
-    let Some(expectation) = expectations.min() else { return Label { from: extent.from, ..no_alert } };
+    let failing: Vec<MonitorIndex> =
+        extent.monitors.iter().copied().filter(reaches_quorum).collect();
+    let expectations = failing
+        .iter()
+        .map(|monitor| alert_expectation(world, extent, &world.topology.monitors[*monitor]));
+    let Some(expectation) = expectations.min() else {
+        return Label { from: extent.from, ..no_alert };
+    };
 
     let is_only_total_fault = extents.len() == 1 && extent.failure_rate >= 1.0;
-    let targets = failing.iter().map(|monitor| target_delay(world, extent, &world.topology.monitors[*monitor]));
+    let targets = failing
+        .iter()
+        .map(|monitor| target_delay(world, extent, &world.topology.monitors[*monitor]));
     // An alert for any affected monitor covers them all, so use the shortest target delay.
     let soonest = targets.reduce(|a, b| TargetDelay {
         failing_regions_ms: a.failing_regions_ms.min(b.failing_regions_ms),
@@ -96,7 +111,9 @@ pub(super) fn from_world(world: &World) -> Label {
     Label {
         expectation,
         target_delay: if is_only_total_fault { soonest } else { None },
-        fails_immediately: failing.iter().all(|monitor| time_to_fail_ms(world, extent, &world.topology.monitors[*monitor]) == 0),
+        fails_immediately: failing
+            .iter()
+            .all(|monitor| time_to_fail_ms(world, extent, &world.topology.monitors[*monitor]) == 0),
         failing,
         from: extent.from,
         until: extent.until,
@@ -109,7 +126,8 @@ fn count_failing_regions(extent: &FaultEffect, monitor: &MonitorConfig) -> usize
 }
 
 fn target_delay(world: &World, extent: &FaultEffect, monitor: &MonitorConfig) -> TargetDelay {
-    let fixed_delay = ALERT_OVERHEAD_MS + required_failures(monitor) * time_to_fail_ms(world, extent, monitor);
+    let fixed_delay =
+        ALERT_OVERHEAD_MS + required_failures(monitor) * time_to_fail_ms(world, extent, monitor);
     let stagger = |regions: usize| monitor.interval / i64::try_from(regions).unwrap_or(1).max(1);
     TargetDelay {
         failing_regions_ms: stagger(count_failing_regions(extent, monitor)) + fixed_delay,
@@ -131,17 +149,26 @@ fn time_to_fail_ms(world: &World, extent: &FaultEffect, monitor: &MonitorConfig)
     }
 }
 
-fn alert_expectation(world: &World, extent: &FaultEffect, monitor: &MonitorConfig) -> AlertExpectation {
+fn alert_expectation(
+    world: &World,
+    extent: &FaultEffect,
+    monitor: &MonitorConfig,
+) -> AlertExpectation {
     let fault = &world.scenario.faults[extent.fault_index];
     let total_ms = extent.until - extent.from;
     let outage_ms = fault.down.map_or(total_ms, |down| to_millis(down).min(total_ms));
-    let confirmation_ms = required_failures(monitor) * (time_to_fail_ms(world, extent, monitor) + CONFIRMATION_GAP_MS);
+    let confirmation_ms = required_failures(monitor)
+        * (time_to_fail_ms(world, extent, monitor) + CONFIRMATION_GAP_MS);
 
     if outage_ms <= MAX_BLIP_MS || extent.failure_rate <= MAX_BACKGROUND_FAILURE_RATE {
         AlertExpectation::Forbidden
     } else if extent.failure_rate < 1.0 {
         let is_long = outage_ms > MIN_PARTIAL_OUTAGE_INTERVALS * monitor.interval;
-        if extent.failure_rate >= SEVERE_FAILURE_RATE && is_long { AlertExpectation::Required } else { AlertExpectation::Optional }
+        if extent.failure_rate >= SEVERE_FAILURE_RATE && is_long {
+            AlertExpectation::Required
+        } else {
+            AlertExpectation::Optional
+        }
     } else if outage_ms > monitor.interval + confirmation_ms {
         AlertExpectation::Required
     } else {

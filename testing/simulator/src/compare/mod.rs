@@ -8,11 +8,11 @@
 //! `testing/simulator/RULES.md` contains the results table and explains its columns.
 
 pub mod case;
-pub mod scoring;
 pub mod kind;
 pub mod label;
-pub mod timeliness;
+pub mod scoring;
 pub mod summary;
+pub mod timeliness;
 
 mod agents;
 mod contenders;
@@ -27,8 +27,8 @@ mod tests;
 use crate::scenario::ScenarioError;
 use case::Case;
 use contenders::{ContenderRun, run_competitors, run_hyperverge};
-use scoring::score;
 use label::Label;
+use scoring::score;
 use serde::Serialize;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -55,7 +55,7 @@ pub struct Comparison {
     /// Results for the other contenders when given HyperVerge's observations, including
     /// confirmation checks.
     #[serde(rename = "shown")]
-pub shared_probe_standings: Vec<RuleSummary>,
+    pub shared_probe_standings: Vec<RuleSummary>,
     /// The cases in which HyperVerge missed a goal.
     pub misses: Vec<MissedGoal>,
 }
@@ -65,7 +65,10 @@ impl Comparison {
     /// affected less than a quorum.
     pub fn has_missed_goal(&self) -> bool {
         let hyperverge = self.standings.first();
-        hyperverge.is_some_and(|standing| standing.total.detected < standing.total.alert_required || standing.agent_fault_alerts > 0)
+        hyperverge.is_some_and(|standing| {
+            standing.total.detected < standing.total.alert_required
+                || standing.agent_fault_alerts > 0
+        })
     }
 }
 
@@ -117,7 +120,8 @@ pub fn run(seed: u64, faults: u64, contenders: ContenderSet) -> Result<Compariso
         Err(poisoned) => poisoned.into_inner(),
     };
     results.sort_by_key(|(number, _)| *number);
-    let cases: Result<Vec<ScoredCase>, ScenarioError> = results.into_iter().map(|(_, result)| result).collect();
+    let cases: Result<Vec<ScoredCase>, ScenarioError> =
+        results.into_iter().map(|(_, result)| result).collect();
     Ok(summarise(seed, &cases?))
 }
 
@@ -140,7 +144,13 @@ fn score_case(case: Case, contenders: ContenderSet) -> Result<ScoredCase, Scenar
     };
     let scores = std::iter::once(hyperverge).chain(others).map(score_run).collect();
     let shared_probe_scores = shared_probe_runs.into_iter().map(score_run).collect();
-    Ok(ScoredCase { scores, shared_probe_scores, confirmation_probes: counts.confirmation_checks, label, case })
+    Ok(ScoredCase {
+        scores,
+        shared_probe_scores,
+        confirmation_probes: counts.confirmation_checks,
+        label,
+        case,
+    })
 }
 
 fn summarise(seed: u64, cases: &[ScoredCase]) -> Comparison {
@@ -153,18 +163,24 @@ fn summarise(seed: u64, cases: &[ScoredCase]) -> Comparison {
         shared_probe_standings: compute_standings(cases, |case| &case.shared_probe_scores),
         misses: cases
             .iter()
-            .flat_map(|scored| goals::missed_goals(scored.case.number, &scored.case, &scored.label, &scored.scores))
+            .flat_map(|scored| {
+                goals::missed_goals(scored.case.number, &scored.case, &scored.label, &scored.scores)
+            })
             .collect(),
     }
 }
 
-fn compute_standings(cases: &[ScoredCase], select_scores: impl Fn(&ScoredCase) -> &Vec<RuleScore>) -> Vec<RuleSummary> {
+fn compute_standings(
+    cases: &[ScoredCase],
+    select_scores: impl Fn(&ScoredCase) -> &Vec<RuleScore>,
+) -> Vec<RuleSummary> {
     let first = cases.first().map(|case| select_scores(case).iter().map(RuleSummary::new));
     let mut standings: Vec<RuleSummary> = first.into_iter().flatten().collect();
 
     let complete_campaigns = cases.len() as u64 / CAMPAIGN_SIZE;
     for (result, number) in cases.iter().zip(0..) {
-        let campaign = Some(number / CAMPAIGN_SIZE).filter(|campaign| *campaign < complete_campaigns);
+        let campaign =
+            Some(number / CAMPAIGN_SIZE).filter(|campaign| *campaign < complete_campaigns);
         let campaign = campaign.and_then(|campaign| usize::try_from(campaign).ok());
         for (standing, scored) in standings.iter_mut().zip(select_scores(result)) {
             standing.add(result.case.kind, &result.label, scored, campaign);

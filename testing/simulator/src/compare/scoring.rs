@@ -115,8 +115,11 @@ impl SentAlert {
     }
 
     fn matches_fault(&self, label: &Label) -> bool {
-        let includes_failing_monitor = self.monitors.iter().any(|monitor| label.failing.contains(monitor));
-        includes_failing_monitor && self.sent_at >= label.from && self.detected_at() <= label.until + STALE_AFTER_MS
+        let includes_failing_monitor =
+            self.monitors.iter().any(|monitor| label.failing.contains(monitor));
+        includes_failing_monitor
+            && self.sent_at >= label.from
+            && self.detected_at() <= label.until + STALE_AFTER_MS
     }
 }
 
@@ -149,12 +152,26 @@ mod tests {
     use super::*;
 
     fn alert(sent_at: i64, monitors: &[MonitorIndex]) -> SentAlert {
-        SentAlert { sent_at, opens_outage: true, is_warning: false, monitors: monitors.to_vec(), group_wait_ms: 5_000 }
+        SentAlert {
+            sent_at,
+            opens_outage: true,
+            is_warning: false,
+            monitors: monitors.to_vec(),
+            group_wait_ms: 5_000,
+        }
     }
 
     fn label(expectation: AlertExpectation) -> Label {
-        let failing = if expectation == AlertExpectation::Forbidden { Vec::new() } else { vec![1, 2] };
-        Label { expectation, failing, from: 10_000, until: 60_000, target_delay: None, fails_immediately: true }
+        let failing =
+            if expectation == AlertExpectation::Forbidden { Vec::new() } else { vec![1, 2] };
+        Label {
+            expectation,
+            failing,
+            from: 10_000,
+            until: 60_000,
+            target_delay: None,
+            fails_immediately: true,
+        }
     }
 
     #[test]
@@ -191,8 +208,14 @@ mod tests {
         let mut stale = in_time.clone();
         stale.sent_at += 1;
         let score_one = |sent| score(&[sent], &label(AlertExpectation::Required));
-        assert_eq!((score_one(in_time.clone()).correct_alerts, score_one(in_time).false_alerts), (1, 0));
-        assert_eq!((score_one(stale.clone()).correct_alerts, score_one(stale.clone()).false_alerts), (0, 1));
+        assert_eq!(
+            (score_one(in_time.clone()).correct_alerts, score_one(in_time).false_alerts),
+            (1, 0)
+        );
+        assert_eq!(
+            (score_one(stale.clone()).correct_alerts, score_one(stale.clone()).false_alerts),
+            (0, 1)
+        );
         assert!(!score_one(stale).is_detected());
     }
 
@@ -202,7 +225,10 @@ mod tests {
         let at_deadline = alert(10_000 + MAX_DETECTION_DELAY_MS + 5_000, &[1]);
         let mut late = at_deadline.clone();
         late.sent_at += 1;
-        assert_eq!(score(std::slice::from_ref(&at_deadline), &long_fault).delay, Some(MAX_DETECTION_DELAY_MS));
+        assert_eq!(
+            score(std::slice::from_ref(&at_deadline), &long_fault).delay,
+            Some(MAX_DETECTION_DELAY_MS)
+        );
         let result = score(&[late.clone(), alert(500_000, &[2])], &long_fault);
         assert_eq!((result.correct_alerts, result.false_alerts, result.delay), (2, 0, None));
         assert!(result.is_late() && !result.is_detected());

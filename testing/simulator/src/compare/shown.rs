@@ -8,7 +8,9 @@ use super::contenders::ContenderRun;
 use super::scoring::rule_alerts;
 use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RuleAlert};
-use crate::rules::{ProbeAgreement, ResultFilter, HalfOfRegions, ConsecutiveFailures, Prometheus, ReportingMajority};
+use crate::rules::{
+    ConsecutiveFailures, HalfOfRegions, ProbeAgreement, Prometheus, ReportingMajority, ResultFilter,
+};
 use crate::world::World;
 use std::cell::Cell;
 use std::rc::Rc;
@@ -63,10 +65,17 @@ impl AttachedRules {
     /// Returns each rule's alerts and check count. Call this after the simulation has finished.
     pub(super) fn outcomes(&self, world: &World) -> Vec<ContenderRun> {
         let mut outcomes = Vec::new();
-        for ((index, rule), (input_description, results_used)) in world.rules().iter().enumerate().zip(&self.0) {
+        for ((index, rule), (input_description, results_used)) in
+            world.rules().iter().enumerate().zip(&self.0)
+        {
             let name = rule.name().to_owned();
             let pages = rule_alerts(world, index);
-            outcomes.push(ContenderRun { name, observation_source: Some(input_description), pages, probes: results_used.get() });
+            outcomes.push(ContenderRun {
+                name,
+                observation_source: Some(input_description),
+                pages,
+                probes: results_used.get(),
+            });
         }
         outcomes
     }

@@ -1,8 +1,8 @@
 //! Aggregates the scores of many comparison cases.
 
-use super::scoring::Score;
 use super::kind::Kind;
 use super::label::{AlertExpectation, Label};
+use super::scoring::Score;
 use super::timeliness::Timeliness;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ pub struct RuleSummary {
     /// Describes which of HyperVerge's results the rule was given, or `None` if it ran its own
     /// checks.
     #[serde(rename = "saw")]
-pub input_description: Option<&'static str>,
+    pub input_description: Option<&'static str>,
     /// Number of checks that the rule ran or whose results it used.
     pub probes: u64,
     /// Totals over all faults, except those in which faulty agents form a quorum on their own.
@@ -22,17 +22,17 @@ pub input_description: Option<&'static str>,
     /// A breakdown of `total` by campaign. Incomplete campaigns are omitted.
     pub campaigns: Vec<Tally>,
     #[serde(rename = "kinds")]
-pub by_kind: BTreeMap<&'static str, Tally>,
+    pub by_kind: BTreeMap<&'static str, Tally>,
     /// Number of false alerts caused by agent faults.
     #[serde(rename = "agents_pages")]
-pub agent_fault_alerts: u64,
+    pub agent_fault_alerts: u64,
     /// Number of false alerts caused by a quorum of faulty agents, which voting can't distinguish
     /// from an outage.
     #[serde(rename = "quorum_pages")]
-pub faulty_quorum_alerts: u64,
+    pub faulty_quorum_alerts: u64,
     /// Number of false alerts caused by control plane faults.
     #[serde(rename = "our_pages")]
-pub control_plane_fault_alerts: u64,
+    pub control_plane_fault_alerts: u64,
 }
 
 /// The score of one alerting rule in one case.
@@ -50,29 +50,29 @@ pub(super) struct RuleScore {
 pub struct Tally {
     /// Number of faults that require an alert.
     #[serde(rename = "due")]
-pub alert_required: u64,
+    pub alert_required: u64,
     /// Number of required alerts that arrived in time.
     #[serde(rename = "paged")]
-pub detected: u64,
+    pub detected: u64,
     /// Number of faults that require an alert, but whose first alert arrived too late.
     #[serde(rename = "late")]
-pub detected_late: u64,
+    pub detected_late: u64,
     /// Number of faults that must not trigger an alert.
     #[serde(rename = "not_due")]
-pub alert_forbidden: u64,
+    pub alert_forbidden: u64,
     /// Number of faults of any kind that triggered a false alert.
     #[serde(rename = "wronged")]
-pub faults_with_false_alerts: u64,
+    pub faults_with_false_alerts: u64,
     #[serde(rename = "wrong")]
-pub false_alerts: u64,
+    pub false_alerts: u64,
     /// Number of faults for which an alert is optional.
     #[serde(rename = "between")]
-pub alert_optional: u64,
+    pub alert_optional: u64,
     #[serde(rename = "between_paged")]
-pub optional_detected: u64,
+    pub optional_detected: u64,
     /// Number of correct alerts for the faults counted in `detected`.
     #[serde(rename = "right")]
-pub correct_alerts: u64,
+    pub correct_alerts: u64,
     /// Total number of notifications of any kind, across all faults.
     pub notices: u64,
     /// Number of notifications that are warnings about monitors not confirmed down by a quorum.

@@ -30,21 +30,35 @@ fn write_tables(text: &mut String, comparison: &Comparison) -> Result {
     )?;
     write_table_by_kind(text, &comparison.standings, |tally| {
         let total = tally.alert_required + tally.alert_forbidden + tally.alert_optional;
-        format!("{}/{} · {}/{total}", tally.detected, tally.alert_required, tally.faults_with_false_alerts)
+        format!(
+            "{}/{} · {}/{total}",
+            tally.detected, tally.alert_required, tally.faults_with_false_alerts
+        )
     })?;
 
     writeln!(text, "\nEach cell shows the median delay, then the alerts per detected fault.\n")?;
     write_table_by_kind(text, &comparison.standings, |tally| {
-        format!("{} · {}", format_seconds(tally.delay_median_ms), format_number(tally.alerts_per_fault()))
+        format!(
+            "{} · {}",
+            format_seconds(tally.delay_median_ms),
+            format_number(tally.alerts_per_fault())
+        )
     })?;
 
     table_goals::write(text, baseline, &comparison.misses)
 }
 
-fn write_introduction(text: &mut String, comparison: &Comparison, baseline: &RuleSummary) -> Result {
+fn write_introduction(
+    text: &mut String,
+    comparison: &Comparison,
+    baseline: &RuleSummary,
+) -> Result {
     let Comparison { seed, seeds, faults, .. } = comparison;
     let seed_summary = if *seeds > 1 {
-        format!("Seeds {seed} to {}, {CAMPAIGN_SIZE} faults each, {faults} in all", seed + seeds - 1)
+        format!(
+            "Seeds {seed} to {}, {CAMPAIGN_SIZE} faults each, {faults} in all",
+            seed + seeds - 1
+        )
     } else {
         format!("Seed {seed}, {faults} faults")
     };
@@ -74,7 +88,9 @@ const COLUMNS: [Column; 14] = [
     ("checks", |rule, baseline| format_number(ratio(rule.probes, baseline.probes))),
     ("precision", |rule, _| format_with_range(rule, Tally::precision, format_percent)),
     ("recall", |rule, _| format_with_range(rule, Tally::recall, format_percent)),
-    ("median delay", |rule, _| format_with_range(rule, |tally| tally.delay_median_ms, format_seconds)),
+    ("median delay", |rule, _| {
+        format_with_range(rule, |tally| tally.delay_median_ms, format_seconds)
+    }),
     ("p95 delay", |rule, _| format_with_range(rule, |tally| tally.delay_p95_ms, format_seconds)),
     ("group wait", |rule, _| format_seconds(rule.total.wait_median_ms)),
     ("alerts/fault", |rule, _| format_with_range(rule, Tally::alerts_per_fault, format_number)),
@@ -89,26 +105,37 @@ const COLUMNS: [Column; 14] = [
 
 fn write_main_table(text: &mut String, baseline: &RuleSummary, rules: &[RuleSummary]) -> Result {
     let has_input_column = rules.iter().any(|rule| rule.input_description.is_some());
-    let input_cell = |content: &str| if has_input_column { format!(" {content} |") } else { String::new() };
+    let input_cell =
+        |content: &str| if has_input_column { format!(" {content} |") } else { String::new() };
     let titles = COLUMNS.map(|(title, _)| title).join(" | ");
     writeln!(text, "| rule |{} {titles} |", input_cell("results used"))?;
     writeln!(text, "|---|{}", "---|".repeat(COLUMNS.len() + usize::from(has_input_column)))?;
 
     for rule in rules {
         let cells = COLUMNS.map(|(_, cell)| cell(rule, baseline)).join(" | ");
-        writeln!(text, "| {} |{} {cells} |", rule.name, input_cell(rule.input_description.unwrap_or("-")))?;
+        writeln!(
+            text,
+            "| {} |{} {cells} |",
+            rule.name,
+            input_cell(rule.input_description.unwrap_or("-"))
+        )?;
     }
     Ok(())
 }
 
-fn write_table_by_kind(text: &mut String, rules: &[RuleSummary], format_cell: impl Fn(&Tally) -> String) -> Result {
+fn write_table_by_kind(
+    text: &mut String,
+    rules: &[RuleSummary],
+    format_cell: impl Fn(&Tally) -> String,
+) -> Result {
     let names: Vec<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
     writeln!(text, "| kind | {} |", names.join(" | "))?;
     writeln!(text, "|---|{}", "---|".repeat(names.len()))?;
 
     let empty = Tally::default();
     for kind in Kind::ALL {
-        let cells = rules.iter().map(|rule| format_cell(rule.by_kind.get(kind.name()).unwrap_or(&empty)));
+        let cells =
+            rules.iter().map(|rule| format_cell(rule.by_kind.get(kind.name()).unwrap_or(&empty)));
         writeln!(text, "| {} | {} |", kind.name(), cells.collect::<Vec<_>>().join(" | "))?;
     }
     Ok(())

@@ -2,9 +2,9 @@
 
 use super::goals::MissedGoal;
 use super::kind::Kind;
-use super::timeliness::DelayStats;
 use super::summary::{RuleSummary, ratio};
 use super::table::{format_percent, format_seconds};
+use super::timeliness::DelayStats;
 use std::collections::BTreeMap;
 use std::fmt::{Result, Write};
 
@@ -19,12 +19,13 @@ pub(super) fn write(text: &mut String, summary: &RuleSummary, misses: &[MissedGo
 
 fn write_goals(text: &mut String, summary: &RuleSummary) -> Result {
     let format_agent_faults = |reaches_quorum: bool| {
-        let kinds = Kind::ALL
-            .into_iter()
-            .filter(move |kind| kind.is_agent_fault() && kind.affects_agent_quorum() == reaches_quorum);
+        let kinds = Kind::ALL.into_iter().filter(move |kind| {
+            kind.is_agent_fault() && kind.affects_agent_quorum() == reaches_quorum
+        });
         let tallies = kinds.filter_map(|kind| summary.by_kind.get(kind.name()));
-        let (alerted, total) = tallies
-            .fold((0, 0), |(alerted, total), tally| (alerted + tally.faults_with_false_alerts, total + tally.alert_forbidden));
+        let (alerted, total) = tallies.fold((0, 0), |(alerted, total), tally| {
+            (alerted + tally.faults_with_false_alerts, total + tally.alert_forbidden)
+        });
         format!("alerts for {alerted} of {total} faults")
     };
     let total = &summary.total;
@@ -33,21 +34,37 @@ fn write_goals(text: &mut String, summary: &RuleSummary) -> Result {
     writeln!(text, "\nHyperVerge has these goals:\n")?;
     writeln!(text, "| goal | result |\n|---|---|")?;
     let format_within_goal = |stats: &DelayStats| {
-        format!("{} of {} ({})", stats.within_target, stats.pages, format_ratio(stats.within_target, stats.pages))
+        format!(
+            "{} of {} ({})",
+            stats.within_target,
+            stats.pages,
+            format_ratio(stats.within_target, stats.pages)
+        )
     };
     let rows = [
         ("no alert if faulty agents are below quorum", format_agent_faults(false)),
         ("no alert if faulty agents reach the quorum", format_agent_faults(true)),
         (
             "an alert for every due fault",
-            format!("{} of {} ({})", total.detected, total.alert_required, format_percent(total.recall())),
+            format!(
+                "{} of {} ({})",
+                total.detected,
+                total.alert_required,
+                format_percent(total.recall())
+            ),
         ),
         (
             "only one alert for each due fault",
             format!("{extra_alerts} extra alerts for {} faults", total.detected),
         ),
-        ("within the delay goal, if checks fail at once", format_within_goal(&total.punctuality.immediate)),
-        ("within the delay goal, if checks fail slowly", format_within_goal(&total.punctuality.hanging)),
+        (
+            "within the delay goal, if checks fail at once",
+            format_within_goal(&total.punctuality.immediate),
+        ),
+        (
+            "within the delay goal, if checks fail slowly",
+            format_within_goal(&total.punctuality.hanging),
+        ),
     ];
     rows.into_iter().try_for_each(|(goal, result)| writeln!(text, "| {goal} | {result} |"))
 }
@@ -70,15 +87,24 @@ fn write_delays(text: &mut String, summary: &RuleSummary) -> Result {
     )?;
     writeln!(text, "|---|---|---|---|---|---|---|")?;
 
-    let rows_for = |failure_mode: &'static str, select_stats: fn(&RuleSummary, Option<Kind>) -> Option<&DelayStats>| {
-        let kinds = Kind::ALL.into_iter().map(Some).chain([None]);
-        kinds.filter_map(move |kind| Some((failure_mode, kind, select_stats(summary, kind).filter(|stats| stats.pages > 0)?)))
-    };
+    let rows_for =
+        |failure_mode: &'static str,
+         select_stats: fn(&RuleSummary, Option<Kind>) -> Option<&DelayStats>| {
+            let kinds = Kind::ALL.into_iter().map(Some).chain([None]);
+            kinds.filter_map(move |kind| {
+                Some((
+                    failure_mode,
+                    kind,
+                    select_stats(summary, kind).filter(|stats| stats.pages > 0)?,
+                ))
+            })
+        };
     let fast_rows = rows_for("at once", |summary, kind| {
         delay_stats(summary, kind).map(|punctuality| &punctuality.immediate)
     });
-    let slow_rows =
-        rows_for("slowly", |summary, kind| delay_stats(summary, kind).map(|punctuality| &punctuality.hanging));
+    let slow_rows = rows_for("slowly", |summary, kind| {
+        delay_stats(summary, kind).map(|punctuality| &punctuality.hanging)
+    });
 
     for (failure_mode, kind, stats) in fast_rows.chain(slow_rows) {
         writeln!(
@@ -96,7 +122,10 @@ fn write_delays(text: &mut String, summary: &RuleSummary) -> Result {
 }
 
 /// Returns the delay statistics for one fault kind, or for all faults if `kind` is `None`.
-fn delay_stats(summary: &RuleSummary, kind: Option<Kind>) -> Option<&super::timeliness::Timeliness> {
+fn delay_stats(
+    summary: &RuleSummary,
+    kind: Option<Kind>,
+) -> Option<&super::timeliness::Timeliness> {
     let tally = match kind {
         Some(kind) => summary.by_kind.get(kind.name())?,
         None => &summary.total,

@@ -12,14 +12,23 @@ fn small_campaign_meets_all_goals() {
     let summary = &comparison.standings[0];
     let misses = &comparison.misses;
     assert!(summary.total.alert_required > FAULT_COUNT / 4, "{} due", summary.total.alert_required);
-    assert!(summary.total.alert_forbidden > FAULT_COUNT / 5, "{} not due", summary.total.alert_forbidden);
+    assert!(
+        summary.total.alert_forbidden > FAULT_COUNT / 5,
+        "{} not due",
+        summary.total.alert_forbidden
+    );
 
     for kind in Kind::ALL.into_iter().filter(|kind| kind.is_agent_fault()) {
         let tally = &summary.by_kind[kind.name()];
-        assert_eq!((tally.alert_required, tally.alert_optional), (0, 0), "an agent's fault hurts nobody");
+        assert_eq!(
+            (tally.alert_required, tally.alert_optional),
+            (0, 0),
+            "an agent's fault hurts nobody"
+        );
         // Voting can't detect a quorum of faulty agents, so those false alerts are only listed in
         // the results table.
-        let false_alerts = if kind.affects_agent_quorum() { 0 } else { tally.faults_with_false_alerts };
+        let false_alerts =
+            if kind.affects_agent_quorum() { 0 } else { tally.faults_with_false_alerts };
         assert_eq!(false_alerts, 0, "{misses:?}; `compare --show N` writes fault N's scenario");
     }
 
@@ -88,7 +97,10 @@ fn single_region_variant_lowers_quorum_to_one() {
     let mut two_vote_cases = 0;
     for case in cases(Kind::SmallQuorum) {
         let first_region = case.scenario.regions[0].name.clone();
-        let probing = |_: &_| case::ProbeConfig { interval_ms: 10_000, single_region: Some(first_region.clone()) };
+        let probing = |_: &_| case::ProbeConfig {
+            interval_ms: 10_000,
+            single_region: Some(first_region.clone()),
+        };
         let single_region = case.with_intervals(probing).unwrap();
         assert_eq!(single_region.monitors[0].spec.policy.quorum.votes(1), 1);
         two_vote_cases += u32::from(case.scenario.monitors[0].spec.policy.quorum.votes(3) == 2);
@@ -120,10 +132,18 @@ fn scored_case(number: u64, score: scoring::Score) -> ScoredCase {
         failing: vec![0],
         from: 0,
         until: 60_000,
-        target_delay: Some(label::TargetDelay { failing_regions_ms: 10_000, all_regions_ms: 8_000 }),
+        target_delay: Some(label::TargetDelay {
+            failing_regions_ms: 10_000,
+            all_regions_ms: 8_000,
+        }),
         fails_immediately: number.is_multiple_of(2),
     };
-    let rule_score = |name: &str, input_description| RuleScore { name: name.to_owned(), input_description, score, probes: 1 };
+    let rule_score = |name: &str, input_description| RuleScore {
+        name: name.to_owned(),
+        input_description,
+        score,
+        probes: 1,
+    };
     ScoredCase {
         case: Case { number, ..Case::generate(1, number % Kind::ALL.len() as u64).unwrap() },
         label,
@@ -135,11 +155,17 @@ fn scored_case(number: u64, score: scoring::Score) -> ScoredCase {
 
 #[test]
 fn table_shows_range_across_seeds() {
-    let detected_after =
-        |delay| scoring::Score { correct_alerts: 1, notices: 1, delay: Some(delay), ..Default::default() };
+    let detected_after = |delay| scoring::Score {
+        correct_alerts: 1,
+        notices: 1,
+        delay: Some(delay),
+        ..Default::default()
+    };
     let case = |number| match number {
         ..CAMPAIGN_SIZE => scored_case(number, detected_after(4_000)),
-        CAMPAIGN_SIZE => scored_case(number, scoring::Score { correct_alerts: 1, ..Default::default() }),
+        CAMPAIGN_SIZE => {
+            scored_case(number, scoring::Score { correct_alerts: 1, ..Default::default() })
+        }
         _ => scored_case(number, detected_after(9_000)),
     };
     let cases: Vec<ScoredCase> = (0..2 * CAMPAIGN_SIZE + 1).map(case).collect();
@@ -152,15 +178,23 @@ fn table_shows_range_across_seeds() {
     assert!(text.contains("| theirs | everything | 1.00 |"), "{text}");
 
     let with_partial_campaign = summarise(1, &cases);
-    assert_eq!(with_partial_campaign.standings[0].campaigns.len(), 2, "one fault of the third shows no chance");
+    assert_eq!(
+        with_partial_campaign.standings[0].campaigns.len(),
+        2,
+        "one fault of the third shows no chance"
+    );
 
     let single_seed = render_tables(&summarise(1, &cases[..640]));
-    assert!(single_seed.contains("| ours | 1.00 | 100.0 % | 100.0 % | 4.0 s | 4.0 s |"), "{single_seed}");
+    assert!(
+        single_seed.contains("| ours | 1.00 | 100.0 % | 100.0 % | 4.0 s | 4.0 s |"),
+        "{single_seed}"
+    );
 }
 
 #[test]
 fn table_shows_slow_failure_delays_by_kind() {
-    let score = |delay| scoring::Score { correct_alerts: 1, delay: Some(delay), ..Default::default() };
+    let score =
+        |delay| scoring::Score { correct_alerts: 1, delay: Some(delay), ..Default::default() };
     let cases: Vec<ScoredCase> = [(0, 9_000), (1, 8_000), (17, 13_000)]
         .map(|(number, delay)| scored_case(number, score(delay)))
         .into();
@@ -183,7 +217,9 @@ fn delay_goal_depends_on_failing_region_count() {
     let delay_goal = |faults: &str| {
         label_for_faults(&format!("[[faults]]\nat = \"60s\"\nfor = \"5m\"\n{faults}")).target_delay
     };
-    let expected = |goal, strict_goal| Some(label::TargetDelay { failing_regions_ms: goal, all_regions_ms: strict_goal });
+    let expected = |goal, strict_goal| {
+        Some(label::TargetDelay { failing_regions_ms: goal, all_regions_ms: strict_goal })
+    };
     assert_eq!(delay_goal(&script("")), expected(12_000, 12_000));
     assert_eq!(delay_goal(&script("regions = [\"a\", \"b\"]")), expected(17_000, 12_000));
     assert_eq!(delay_goal("kind = \"hang\"\nmonitors = [\"*\"]"), expected(32_000, 32_000));
@@ -210,14 +246,18 @@ fn label_for_faults(faults: &str) -> Label {
 
 #[test]
 fn labels_are_derived_from_fault_definitions() {
-    use label::AlertExpectation::{Optional, Forbidden, Required};
+    use label::AlertExpectation::{Forbidden, Optional, Required};
     let refused = |extra: &str| {
         label_for_faults(&format!(
             "[[faults]]\nkind = \"refuse\"\nat = \"60s\"\nmonitors = [\"shop\"]\n{extra}"
         ))
     };
     assert_eq!(refused("for = \"33s\"").expectation, Required);
-    assert_eq!(refused("for = \"32s\"").expectation, Optional, "as long as the interval and two checks");
+    assert_eq!(
+        refused("for = \"32s\"").expectation,
+        Optional,
+        "as long as the interval and two checks"
+    );
     assert_eq!(refused("for = \"3s\"").expectation, Forbidden);
     assert_eq!(refused("for = \"5m\"\nregions = [\"a\"]").expectation, Forbidden);
     assert_eq!(refused("for = \"5m\"\nregions = [\"a\", \"b\"]").expectation, Required);
@@ -226,7 +266,9 @@ fn labels_are_derived_from_fault_definitions() {
     assert_eq!(refused("for = \"5m\"\nshare = 0.8").expectation, Required);
 
     let label_for = |kind: &str, extra: &str| {
-        label_for_faults(&format!("[[faults]]\nkind = \"{kind}\"\nat = \"60s\"\nfor = \"5m\"\n{extra}"))
+        label_for_faults(&format!(
+            "[[faults]]\nkind = \"{kind}\"\nat = \"60s\"\nfor = \"5m\"\n{extra}"
+        ))
     };
     assert_eq!(label_for("slow", "monitors = [\"*\"]\nlatency = \"2s\"").expectation, Forbidden);
     assert_eq!(label_for("slow", "monitors = [\"*\"]\nlatency = \"12s\"").expectation, Required);

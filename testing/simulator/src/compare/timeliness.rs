@@ -1,8 +1,8 @@
 //! Compares alert delays with their targets, separately for faults where checks fail immediately
 //! and faults where they fail slowly.
 
-use super::scoring::Score;
 use super::label::Label;
+use super::scoring::Score;
 use super::summary::quantile;
 use serde::Serialize;
 
@@ -13,11 +13,11 @@ pub struct DelayStats {
     pub pages: usize,
     /// Number of alerts that met their target.
     #[serde(rename = "within")]
-pub within_target: usize,
+    pub within_target: usize,
     /// Number of alerts that met the stricter target, which assumes that every region could see the
     /// fault.
     #[serde(rename = "within_all")]
-pub within_strict_target: usize,
+    pub within_strict_target: usize,
     /// Median of the actual delay minus the target delay.
     pub median_ms: Option<i64>,
     pub p95_ms: Option<i64>,
@@ -46,7 +46,7 @@ impl DelayStats {
 pub struct Timeliness {
     /// Faults in which checks fail immediately.
     #[serde(rename = "at_once")]
-pub immediate: DelayStats,
+    pub immediate: DelayStats,
     /// Faults in which checks fail after a timeout or a slow response.
     pub hanging: DelayStats,
 }

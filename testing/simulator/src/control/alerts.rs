@@ -1,7 +1,7 @@
 //! Reconciles alerts and writes their messages. Mirrors
 //! `control-plane/scheduler/src/correlator/alerts.rs`.
 
-use super::apply::{update_incident, append_to_timeline};
+use super::apply::{append_to_timeline, update_incident};
 use super::database::{Database, IncidentId};
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::{ControlEvent, SentNotice};
@@ -33,7 +33,10 @@ pub(super) fn reconcile(
     let changes = reconcile_alerts(snapshot, recipients, "https://hyperverge.example.com", now);
 
     for row in changes.sent {
-        db.sent_alerts.put((uuid_to_number(row.incident_id), uuid_to_number(row.key.channel_id) as usize), row);
+        db.sent_alerts.put(
+            (uuid_to_number(row.incident_id), uuid_to_number(row.key.channel_id) as usize),
+            row,
+        );
     }
     for id in changes.new_warnings {
         update_incident(db, uuid_to_number(id), |row| row.alerted_as_warning = true);
@@ -49,13 +52,17 @@ pub(super) fn reconcile(
     for message in changes.messages {
         let notice = &message.notice;
         let key = AlertKey { lead: notice.incident_id, channel_id: message.channel_id };
-        let first_event = db.outbox.get(&key).map_or(notice.event_number, |entry| entry.first_event);
+        let first_event =
+            db.outbox.get(&key).map_or(notice.event_number, |entry| entry.first_event);
         let end_event = (notice.kind == NoticeKind::Resolved).then_some(notice.event_number);
         db.outbox.put(key, Outbox { first_event, at: now, end_event, is_pending: false });
         messages_by_event.entry((key.lead, notice.event_number)).or_default().push(message);
     }
     events.extend(
-        messages_by_event.values().filter_map(|messages| build_sent_notice(db, messages, delays)).map(ControlEvent::Notified),
+        messages_by_event
+            .values()
+            .filter_map(|messages| build_sent_notice(db, messages, delays))
+            .map(ControlEvent::Notified),
     );
 }
 
@@ -65,9 +72,13 @@ fn with_related_incidents(db: &Database, mut ids: BTreeSet<IncidentId>) -> BTree
         .incidents
         .iter()
         .filter_map(|(id, row)| Some((*id, db.groups.get(&row.group?)?.lead_incident_id)));
-    let alerted =
-        db.sent_alerts.iter().filter(|(_, row)| !row.is_ended).map(|((id, _), row)| (*id, row.key.lead));
-    let links: Vec<_> = grouped.chain(alerted).map(|(id, lead)| [id, uuid_to_number(lead)]).collect();
+    let alerted = db
+        .sent_alerts
+        .iter()
+        .filter(|(_, row)| !row.is_ended)
+        .map(|((id, _), row)| (*id, row.key.lead));
+    let links: Vec<_> =
+        grouped.chain(alerted).map(|(id, lead)| [id, uuid_to_number(lead)]).collect();
 
     loop {
         let count = ids.len();
@@ -92,11 +103,16 @@ fn load_snapshot(
     for (id, row) in ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?))) {
         snapshot.paging.incidents.insert(number_to_uuid(id), row.to_incident(topology, id));
         let facts = |monitor: usize| {
-            (topology.monitors[monitor].id, paging::load_monitor_facts(db, topology, monitor, false, now))
+            (
+                topology.monitors[monitor].id,
+                paging::load_monitor_facts(db, topology, monitor, false, now),
+            )
         };
         snapshot.paging.monitors.extend(paging::incident_monitor(row).map(facts));
         snapshot.sent.extend(db.sent_alerts.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
-        snapshot.pending.extend(db.pending_intents_for(id).next().map(|_| number_to_uuid::<ids::IncidentId>(id)));
+        snapshot.pending.extend(
+            db.pending_intents_for(id).next().map(|_| number_to_uuid::<ids::IncidentId>(id)),
+        );
     }
 
     let is_loaded = |id| ids.contains(&uuid_to_number(id));
@@ -127,8 +143,11 @@ fn build_sent_notice(
         channels.contains(channel) && row.key.lead == notice.incident_id
     });
     let members: BTreeSet<IncidentId> = sent_alerts.map(|((id, _), _)| *id).collect();
-    let newly_announced: BTreeSet<IncidentId> =
-        messages.iter().flat_map(|message| &message.new_incidents).map(|id| uuid_to_number(*id)).collect();
+    let newly_announced: BTreeSet<IncidentId> = messages
+        .iter()
+        .flat_map(|message| &message.new_incidents)
+        .map(|id| uuid_to_number(*id))
+        .collect();
 
     Some(SentNotice {
         kind: notice.kind,

@@ -2,7 +2,7 @@
 
 use super::database::{Database, IncidentId, IntentRow};
 use super::incidents::uuid_to_number;
-use super::note::{GroupRole, ControlEvent};
+use super::note::{ControlEvent, GroupRole};
 use hyperverge_control_core::ids;
 use hyperverge_control_core::incident::Finding;
 use hyperverge_control_core::paging::{Membership, PagingChanges, Plan, StoredGroup, TimelineNote};
@@ -17,8 +17,11 @@ pub(super) fn apply(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> BTreeMap<IncidentId, i64> {
-    let sends =
-        changes.plan.announcements.iter().map(|send| (uuid_to_number(send.incident_id), send.event_number));
+    let sends = changes
+        .plan
+        .announcements
+        .iter()
+        .map(|send| (uuid_to_number(send.incident_id), send.event_number));
     let delays = sends.filter_map(|key| Some((key.0, db.intents.get(&key)?.delay_ms))).collect();
 
     for incident in &changes.removed_from_group {
@@ -29,13 +32,24 @@ pub(super) fn apply(
         let is_low_priority = group.quiet;
         db.groups.put(id, group.clone());
         let lead = uuid_to_number(group.lead_incident_id);
-        events.push(ControlEvent::GroupFormed { id, cause: group.cause.clone(), lead, is_low_priority });
-        events.push(ControlEvent::GroupJoined { group: id, incident: lead, role: GroupRole::Leader });
+        events.push(ControlEvent::GroupFormed {
+            id,
+            cause: group.cause.clone(),
+            lead,
+            is_low_priority,
+        });
+        events.push(ControlEvent::GroupJoined {
+            group: id,
+            incident: lead,
+            role: GroupRole::Leader,
+        });
     }
     emit_group_joins(db, &changes.plan, &changes.new_groups, events);
     for Membership { group, incidents } in &changes.memberships {
         for incident in incidents {
-            update_incident(db, uuid_to_number(*incident), |row| row.group = Some(uuid_to_number(*group)));
+            update_incident(db, uuid_to_number(*incident), |row| {
+                row.group = Some(uuid_to_number(*group))
+            });
         }
     }
 
@@ -80,7 +94,12 @@ pub(super) fn apply(
         let event = key.1;
         let kind = intent.kind;
         let outcome = Some(settled.outcome);
-        events.push(ControlEvent::IntentChanged { incident, event, kind, outcome: outcome.clone() });
+        events.push(ControlEvent::IntentChanged {
+            incident,
+            event,
+            kind,
+            outcome: outcome.clone(),
+        });
         db.intents.put(key, IntentRow { outcome, ..intent });
         db.pending_intents.remove(&key);
     }
@@ -114,7 +133,10 @@ fn emit_group_joins(
         };
         let Some(group) = group.map(uuid_to_number) else { continue };
         let incident = uuid_to_number(join.incident_id);
-        let role = match (join.suppressed, db.pending_intents_for(incident).any(|(_, intent)| !intent.is_low_priority)) {
+        let role = match (
+            join.suppressed,
+            db.pending_intents_for(incident).any(|(_, intent)| !intent.is_low_priority),
+        ) {
             (true, _) => GroupRole::ListedOnly,
             (false, true) => GroupRole::Notified,
             (false, false) => GroupRole::LowPriority,

@@ -3,8 +3,8 @@
 use super::confirmations;
 use super::database::Database;
 use super::incidents::{lock_open_incident, store_change};
-use super::note::{MonitorAction, ControlEvent};
-use crate::world::topology::{Topology, MonitorIndex};
+use super::note::{ControlEvent, MonitorAction};
+use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;

@@ -4,9 +4,11 @@
 use super::database::{ConfirmationRow, Database, OrderRow};
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::{ControlEvent, StoredResult};
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_agent_core::schedule::ConfirmationRound;
-use hyperverge_control_core::correlation::confirmation::{LastConfirmation, RECHECK_ORIGIN, RATE_LIMIT_WINDOW};
+use hyperverge_control_core::correlation::confirmation::{
+    LastConfirmation, RATE_LIMIT_WINDOW, RECHECK_ORIGIN,
+};
 use hyperverge_control_core::evaluation::{
     ConfirmationBudget, ConfirmationTarget, MonitorChanges, MonitorWithRegions, confirm as decide,
 };
@@ -95,11 +97,18 @@ fn load_budget(
     monitors: &[MonitorIndex],
     now: Timestamp,
 ) -> ConfirmationBudget {
-    let recent =
-        db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - RATE_LIMIT_WINDOW);
+    let recent = db
+        .confirmations
+        .iter()
+        .rev()
+        .take_while(|(_, row)| row.requested_at > now - RATE_LIMIT_WINDOW);
     let recent = recent.map(|(_, row)| {
         let host = topology.monitors[row.monitor].spec.connection_host();
-        (row.origin.map_or(RECHECK_ORIGIN, |agent| &topology.agents[agent].name).to_owned(), host, 1)
+        (
+            row.origin.map_or(RECHECK_ORIGIN, |agent| &topology.agents[agent].name).to_owned(),
+            host,
+            1,
+        )
     });
     let latest = monitors.iter().filter_map(|monitor| {
         let row = db.confirmations.get(db.latest_confirmation.get(monitor)?)?;
@@ -114,11 +123,18 @@ fn load_budget(
 
 /// Converts a monitor's latest confirmation round to the form used by the decision logic.
 pub(super) fn summarise_round(row: &ConfirmationRow, now: Timestamp) -> LastConfirmation {
-    LastConfirmation { requested_at: row.requested_at, active: !row.settled && row.expires_at > now }
+    LastConfirmation {
+        requested_at: row.requested_at,
+        active: !row.settled && row.expires_at > now,
+    }
 }
 
 /// Returns the online agents that are currently assigned to a monitor.
-fn load_targets(db: &Database, topology: &Topology, monitor: MonitorIndex) -> Vec<ConfirmationTarget> {
+fn load_targets(
+    db: &Database,
+    topology: &Topology,
+    monitor: MonitorIndex,
+) -> Vec<ConfirmationTarget> {
     let regions = topology.monitors[monitor].regions.iter();
     let targets = regions.filter_map(|region| {
         let current = db.assignments.get(&(monitor, *region))?;
@@ -149,7 +165,11 @@ fn mark_settled(db: &mut Database, confirmation: u64) {
 }
 
 /// Signs all pending confirmation orders, as the scheduler does.
-pub(super) fn sign_pending_orders(db: &mut Database, events: &mut Vec<ControlEvent>, now: Timestamp) {
+pub(super) fn sign_pending_orders(
+    db: &mut Database,
+    events: &mut Vec<ControlEvent>,
+    now: Timestamp,
+) {
     let unsigned: Vec<((u64, RegionIndex), OrderRow)> = db
         .confirmations
         .iter()
@@ -178,7 +198,8 @@ pub(super) fn open_orders(
     now: Timestamp,
 ) -> Vec<(u64, ConfirmationRound)> {
     let region = topology.agents[agent].region;
-    let recent = db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - MAX_ROUND_AGE);
+    let recent =
+        db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - MAX_ROUND_AGE);
     let open = recent.filter(|(_, confirmation)| is_active(confirmation, now)).filter_map(
         |(id, confirmation)| {
             let order = db.orders.get(&(*id, region))?;
@@ -218,7 +239,8 @@ pub(super) fn orders_for_batch(
     batch: &ResultBatch,
 ) -> BTreeMap<ConfirmationId, ConfirmationOrder> {
     let region = topology.agents[agent].region;
-    let round_ids = batch.rows.iter().filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok());
+    let round_ids =
+        batch.rows.iter().filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok());
     let issued = round_ids.filter_map(|id| {
         let number = uuid_to_number(id);
         let confirmation = db.confirmations.get(&number)?;
@@ -264,7 +286,8 @@ pub(super) fn record_result(db: &mut Database, result: &StoredResult) {
     }
     order.completed = order.successes > 0 || order.failures >= confirmation.failures;
     if order.successes > 0 {
-        db.successful_confirmations.put((confirmation.monitor, result.region, order.agent), confirmation.requested_at);
+        db.successful_confirmations
+            .put((confirmation.monitor, result.region, order.agent), confirmation.requested_at);
     }
     db.orders.put((id, result.region), order);
 

@@ -6,19 +6,26 @@ use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::ControlEvent;
 use super::{alerts, apply, paging, trust};
 use crate::world::topology::Topology;
-use hyperverge_control_core::paging::{MAX_INTENT_DELAY, DecisionContext, changes_from_plan, plan};
+use hyperverge_control_core::paging::{DecisionContext, MAX_INTENT_DELAY, changes_from_plan, plan};
 use hyperverge_control_core::time::Timestamp;
 
 /// Returns `true` if a notification is due or a group is ready to be resolved.
 pub(super) fn has_work(db: &Database, now: Timestamp) -> bool {
     let is_due = |at: Timestamp| at <= now || at > now + MAX_INTENT_DELAY;
-    db.pending_intents.iter().any(|(key, ())| db.intents.get(key).is_some_and(|intent| is_due(intent.due_at)))
+    db.pending_intents
+        .iter()
+        .any(|(key, ())| db.intents.get(key).is_some_and(|intent| is_due(intent.due_at)))
         || db.alert_marks.iter().any(|(_, at)| *at <= now)
         || paging::open_groups(db).any(|(id, group)| paging::can_resolve_group(db, id, group))
 }
 
 /// Runs one iteration of the correlator.
-pub(super) fn run_once(db: &mut Database, topology: &Topology, events: &mut Vec<ControlEvent>, now: Timestamp) {
+pub(super) fn run_once(
+    db: &mut Database,
+    topology: &Topology,
+    events: &mut Vec<ControlEvent>,
+    now: Timestamp,
+) {
     if trust::needs_evaluation(db) {
         trust::update_agent_trust(db, topology, events, now);
     }
@@ -32,9 +39,11 @@ pub(super) fn run_once(db: &mut Database, topology: &Topology, events: &mut Vec<
     let plan = plan(&input, now);
 
     let recipients = &paging::recipient_resolver(topology);
-    let existing_groups = db.groups.iter().map(|(_, group)| ((group.lead_incident_id, group.quiet), group.id));
+    let existing_groups =
+        db.groups.iter().map(|(_, group)| ((group.lead_incident_id, group.quiet), group.id));
     let existing_groups = existing_groups.filter(|_| !plan.new_groups.is_empty()).collect();
-    let context = DecisionContext { recipients, previous_groups: existing_groups, include_evidence: false };
+    let context =
+        DecisionContext { recipients, previous_groups: existing_groups, include_evidence: false };
     let mut next = db.next_group;
     let mut new_id = || {
         next += 1;
@@ -44,8 +53,9 @@ pub(super) fn run_once(db: &mut Database, topology: &Topology, events: &mut Vec<
     db.next_group = next;
 
     let marked = db.alert_marks.iter().filter(|(_, at)| **at <= now).map(|(id, _)| *id);
-    let to_reconcile =
-        marked.chain(changes.to_reconcile.values().flatten().map(|id| uuid_to_number(*id))).collect();
+    let to_reconcile = marked
+        .chain(changes.to_reconcile.values().flatten().map(|id| uuid_to_number(*id)))
+        .collect();
     let delays = apply::apply(db, changes, events, now);
     alerts::reconcile(db, (topology, recipients), (to_reconcile, &delays), events, now);
 }

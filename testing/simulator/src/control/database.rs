@@ -247,7 +247,10 @@ impl Database {
     }
 
     /// Returns an incident's pending intents with their event numbers.
-    pub fn pending_intents_for(&self, incident: IncidentId) -> impl Iterator<Item = (i64, &IntentRow)> {
+    pub fn pending_intents_for(
+        &self,
+        incident: IncidentId,
+    ) -> impl Iterator<Item = (i64, &IntentRow)> {
         self.pending_intents
             .range((incident, i64::MIN)..=(incident, i64::MAX))
             .filter_map(|(key, ())| Some((key.1, self.intents.get(key)?)))
@@ -282,6 +285,8 @@ impl Database {
         now: Timestamp,
     ) -> bool {
         let lease = self.leases.lock(&name);
-        lease.is_some_and(|lease| (lease.holder, lease.fence) == (holder, fence) && lease.expires_at > now)
+        lease.is_some_and(|lease| {
+            (lease.holder, lease.fence) == (holder, fence) && lease.expires_at > now
+        })
     }
 }

@@ -4,12 +4,12 @@
 use super::database::{Database, IncidentId};
 use super::incidents::{lock_open_incident, store_change};
 use super::note::ControlEvent;
-use crate::world::topology::{Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{MonitorIndex, RegionIndex, Topology};
 use hyperverge_control_core::correlation::{
-    VoteEligibility, MonitorRegion, VoteExclusion, RegionAssignment, vote_exclusions,
+    MonitorRegion, RegionAssignment, VoteEligibility, VoteExclusion, vote_exclusions,
 };
 use hyperverge_control_core::evaluation::{
-    MonitorChanges, MonitorSnapshot, RegionReports, MonitorWithRegions, evaluate as decide,
+    MonitorChanges, MonitorSnapshot, MonitorWithRegions, RegionReports, evaluate as decide,
     plan_recheck,
 };
 use hyperverge_control_core::subject::SubjectKind;
@@ -26,8 +26,9 @@ pub(super) fn evaluate(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> Option<(MonitorWithRegions, MonitorChanges)> {
-    let decide =
-        |snapshot: &mut _| decide(snapshot, reports, TimeDelta::from_millis(topology.group_wait_ms), now);
+    let decide = |snapshot: &mut _| {
+        decide(snapshot, reports, TimeDelta::from_millis(topology.group_wait_ms), now)
+    };
     evaluate_with(db, topology, monitor, decide, events, now)
 }
 
@@ -40,7 +41,8 @@ pub(super) fn evaluate_and_recheck(
     now: Timestamp,
 ) -> Option<(MonitorWithRegions, MonitorChanges)> {
     let decide = |snapshot: &mut MonitorSnapshot| {
-        let mut changes = decide(snapshot, &[], TimeDelta::from_millis(topology.group_wait_ms), now);
+        let mut changes =
+            decide(snapshot, &[], TimeDelta::from_millis(topology.group_wait_ms), now);
         plan_recheck(snapshot, &mut changes, now);
         changes
     };
@@ -76,7 +78,11 @@ fn load_snapshot(
 }
 
 /// Loads a monitor together with the state of its regions.
-pub(super) fn load_monitor(db: &Database, topology: &Topology, monitor: MonitorIndex) -> MonitorWithRegions {
+pub(super) fn load_monitor(
+    db: &Database,
+    topology: &Topology,
+    monitor: MonitorIndex,
+) -> MonitorWithRegions {
     let config = &topology.monitors[monitor];
     let ability = |region: &RegionIndex| VoteEligibility {
         able_at: db.first_check_at.get(&(monitor, *region)).copied(),
@@ -86,9 +92,11 @@ pub(super) fn load_monitor(db: &Database, topology: &Topology, monitor: MonitorI
     };
     let no_votes = vote_exclusions(&config.regions.iter().map(ability).collect::<Vec<_>>());
     let regions = config.regions.iter().zip(no_votes);
-    let last_edit = db.revisions.get(&(monitor, config.revision)).filter(|revision| revision.number > 1);
-    let mut regions: Vec<MonitorRegion> =
-        regions.map(|(region, no_vote)| load_region(db, topology, (monitor, *region), no_vote)).collect();
+    let last_edit =
+        db.revisions.get(&(monitor, config.revision)).filter(|revision| revision.number > 1);
+    let mut regions: Vec<MonitorRegion> = regions
+        .map(|(region, no_vote)| load_region(db, topology, (monitor, *region), no_vote))
+        .collect();
     let recent_checks = db.recent_checks.get(&monitor).cloned().unwrap_or_default();
     recent_checks.apply_to(&mut regions);
 
@@ -109,7 +117,8 @@ fn load_region(
     vote_exclusion: Option<VoteExclusion>,
 ) -> MonitorRegion {
     let revision = topology.monitors[monitor].revision;
-    let current = db.assignments.get(&(monitor, region)).filter(|assignment| assignment.revision == revision);
+    let current =
+        db.assignments.get(&(monitor, region)).filter(|assignment| assignment.revision == revision);
     MonitorRegion {
         region: topology.regions[region].name.clone(),
         region_id: Some(topology.regions[region].id),
@@ -144,7 +153,11 @@ fn apply_changes(
             None => db.region_states.remove(&(monitor, *region)),
         }
     }
-    changes.recent_checks.take().into_iter().for_each(|recent| db.recent_checks.put(monitor, recent));
+    changes
+        .recent_checks
+        .take()
+        .into_iter()
+        .for_each(|recent| db.recent_checks.put(monitor, recent));
 
     let previous = &snapshot.state;
     if let (Some(next), Some(input)) = (changes.state.take(), &changes.input) {

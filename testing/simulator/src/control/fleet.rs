@@ -7,9 +7,9 @@ use super::evaluation;
 use super::incidents::apply_condition;
 use super::note::ControlEvent;
 use crate::agent::{AgentSet, SetEntry};
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::assignment::{
-    self, NewAssignment, CurrentAssignment, EndedAssignment, Health, Monitor, Plan, Region,
+    self, CurrentAssignment, EndedAssignment, Health, Monitor, NewAssignment, Plan, Region,
 };
 use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope};
 use hyperverge_control_core::ids::{MonitorId, RegionId};
@@ -90,7 +90,9 @@ pub(super) fn update_liveness(
     for region in &plan.recovered_regions {
         let Some(index) = topology.region_by_id.get(region).copied() else { continue };
         let id_and_name = (*region, topology.regions[index].name.as_str());
-        let recovery = |open: Option<&OpenIncident>| Some(fleet::resolve_offline_region(&input, id_and_name, open?, now));
+        let recovery = |open: Option<&OpenIncident>| {
+            Some(fleet::resolve_offline_region(&input, id_and_name, open?, now))
+        };
         apply_condition(db, (SubjectKind::Region, index), recovery, events, now);
     }
 
@@ -105,17 +107,24 @@ fn update_long_offline_incidents(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    for region in plan.escalated_regions.iter().filter_map(|id| topology.region_by_id.get(id).copied()) {
+    for region in
+        plan.escalated_regions.iter().filter_map(|id| topology.region_by_id.get(id).copied())
+    {
         let name = &topology.regions[region].name;
-        let offline = |open: Option<&OpenIncident>| Some(fleet::region_still_offline(name, open?, now));
+        let offline =
+            |open: Option<&OpenIncident>| Some(fleet::region_still_offline(name, open?, now));
         apply_condition(db, (SubjectKind::Region, region), offline, events, now);
     }
 
     let agent_index = |id: &String| topology.agents.iter().position(|agent| agent.name == *id);
     for (name, last_seen_at) in &plan.offline_agents {
         let Some(agent) = agent_index(name) else { continue };
-        let offline =
-            fleet::agent_offline(name, &topology.regions[topology.agents[agent].region].name, *last_seen_at, now);
+        let offline = fleet::agent_offline(
+            name,
+            &topology.regions[topology.agents[agent].region].name,
+            *last_seen_at,
+            now,
+        );
         apply_condition(
             db,
             (SubjectKind::Agent, agent),
@@ -126,7 +135,9 @@ fn update_long_offline_incidents(
     }
     for name in &plan.back_online {
         let Some(agent) = agent_index(name) else { continue };
-        let recovery = |open: Option<&OpenIncident>| Some(fleet::resolve_offline_agent(input, (name, name), open?, now));
+        let recovery = |open: Option<&OpenIncident>| {
+            Some(fleet::resolve_offline_agent(input, (name, name), open?, now))
+        };
         apply_condition(db, (SubjectKind::Agent, agent), recovery, events, now);
     }
 }
@@ -144,11 +155,14 @@ pub(super) fn evaluate_stale_monitors(
         db.region_states.iter().map(|((monitor, _), _)| *monitor).collect();
     let states = db.monitor_states.iter();
     candidates.extend(states.filter(|(_, state)| !state.is_steady()).map(|(id, _)| *id));
-    candidates.extend(db.recent_checks.iter().filter(|(_, checks)| checks.is_tracking()).map(|(id, _)| *id));
+    candidates.extend(
+        db.recent_checks.iter().filter(|(_, checks)| checks.is_tracking()).map(|(id, _)| *id),
+    );
 
     let fresh_range = now - LAG_THRESHOLD..=now + LAG_THRESHOLD;
-    let is_lagging =
-        |agent: &AgentIndex| db.complete_through.get(agent).is_none_or(|through| !fresh_range.contains(through));
+    let is_lagging = |agent: &AgentIndex| {
+        db.complete_through.get(agent).is_none_or(|through| !fresh_range.contains(through))
+    };
     if (0..topology.agents.len()).any(|agent| is_lagging(&agent)) {
         let lagging = db.assignments.iter().filter(|(_, row)| is_lagging(&row.agent));
         candidates.extend(lagging.map(|((monitor, _), _)| *monitor));
@@ -156,14 +170,21 @@ pub(super) fn evaluate_stale_monitors(
 
     let start = cursor.map_or(0, |monitor| monitor + 1);
     let page: Vec<MonitorIndex> = candidates.range(start..).take(PAGE_SIZE).copied().collect();
-    let evaluate = |monitor: &MonitorIndex| evaluation::evaluate_and_recheck(db, topology, *monitor, events, now);
+    let evaluate = |monitor: &MonitorIndex| {
+        evaluation::evaluate_and_recheck(db, topology, *monitor, events, now)
+    };
     let evaluated: Vec<_> = page.iter().filter_map(evaluate).collect();
     super::confirmations::request_confirmations(db, topology, &evaluated, events, now);
     if page.len() == PAGE_SIZE { page.last().copied() } else { None }
 }
 
 /// Plans assignments and reissues the assignment sets that have changed.
-pub(super) fn plan_assignments(db: &mut Database, topology: &Topology, events: &mut Vec<ControlEvent>, now: Timestamp) {
+pub(super) fn plan_assignments(
+    db: &mut Database,
+    topology: &Topology,
+    events: &mut Vec<ControlEvent>,
+    now: Timestamp,
+) {
     let plan = assignment::plan(&load_planner_input(db, topology), now);
     apply_plan(db, topology, &plan, now);
     let changed = plan.affected_agents();
@@ -199,7 +220,9 @@ fn load_planner_input(db: &Database, topology: &Topology) -> assignment::Planner
     let monitors = topology.monitors.iter();
     let regions = topology.regions.iter();
     assignment::PlannerInput {
-        monitors: monitors.map(|entry| Monitor::from_spec(entry.id, entry.revision, &entry.monitor.spec)).collect(),
+        monitors: monitors
+            .map(|entry| Monitor::from_spec(entry.id, entry.revision, &entry.monitor.spec))
+            .collect(),
         regions: regions
             .map(|region| Region { id: region.id, name: region.name.clone(), is_private: false })
             .collect(),
@@ -240,7 +263,8 @@ fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestam
         let Some(key) = assignment_key(topology, end.monitor_id, end.region_id) else { continue };
         let Some(row) = db.assignments.lock(&key).cloned() else { continue };
         let ended = AssignmentRow { last_slot: Some(end.last_slot), ended_at: Some(now), ..row };
-        let mut history = db.assignment_history.get(&(ended.agent, key.0)).cloned().unwrap_or_default();
+        let mut history =
+            db.assignment_history.get(&(ended.agent, key.0)).cloned().unwrap_or_default();
         if let Some(span) = history.iter_mut().find(|span| span.last_slot.is_none()) {
             span.clone_from(&ended);
         }
@@ -250,21 +274,32 @@ fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestam
     }
 
     for assign in &plan.to_start {
-        let Some(key) = assignment_key(topology, assign.monitor_id, assign.region_id) else { continue };
+        let Some(key) = assignment_key(topology, assign.monitor_id, assign.region_id) else {
+            continue;
+        };
         db.assignments.lock(&key);
         let Some(row) = assignment_row(topology, assign, now) else { continue };
-        let mut history = db.assignment_history.get(&(row.agent, key.0)).cloned().unwrap_or_default();
+        let mut history =
+            db.assignment_history.get(&(row.agent, key.0)).cloned().unwrap_or_default();
         history.push(row.clone());
         db.assignment_history.put((row.agent, key.0), history);
         db.assignments.put(key, row);
     }
 }
 
-fn assignment_key(topology: &Topology, monitor: MonitorId, region: RegionId) -> Option<(usize, usize)> {
+fn assignment_key(
+    topology: &Topology,
+    monitor: MonitorId,
+    region: RegionId,
+) -> Option<(usize, usize)> {
     Some((*topology.monitor_by_id.get(&monitor)?, *topology.region_by_id.get(&region)?))
 }
 
-fn assignment_row(topology: &Topology, assign: &NewAssignment, now: Timestamp) -> Option<AssignmentRow> {
+fn assignment_row(
+    topology: &Topology,
+    assign: &NewAssignment,
+    now: Timestamp,
+) -> Option<AssignmentRow> {
     Some(AssignmentRow {
         agent: topology.agents.iter().position(|agent| agent.name == assign.agent_id)?,
         revision: assign.revision,

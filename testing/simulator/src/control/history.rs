@@ -3,9 +3,9 @@
 
 use super::EPOCH_MS;
 use super::database::Database;
-use crate::world::topology::{Topology, MonitorIndex};
+use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::history::{
-    ReceivedReport, DistrustPeriod, History, PastAssignment, RegionHistory, BatchWatermark,
+    BatchWatermark, DistrustPeriod, History, PastAssignment, ReceivedReport, RegionHistory,
 };
 use hyperverge_control_core::record::{Window, compute_history};
 use hyperverge_control_core::time::Timestamp;
@@ -26,9 +26,12 @@ pub fn compute_verdicts(
         private_from: None,
         private_until: None,
     });
-    let distrust_periods = db.distrust_periods.iter().map(|((agent, from), until)| {
-        DistrustPeriod { agent_id: topology.agents[*agent].name.clone(), from: *from, until: *until }
-    });
+    let distrust_periods =
+        db.distrust_periods.iter().map(|((agent, from), until)| DistrustPeriod {
+            agent_id: topology.agents[*agent].name.clone(),
+            from: *from,
+            until: *until,
+        });
 
     let history = History {
         revisions: db.monitor_revisions(monitor).cloned().collect(),
@@ -46,8 +49,13 @@ pub fn compute_verdicts(
     compute_history(history, &[], &window).changes
 }
 
-fn load_assignments(db: &Database, topology: &Topology, monitor: MonitorIndex) -> Vec<PastAssignment> {
-    let rows = (0..topology.agents.len()).filter_map(|agent| db.assignment_history.get(&(agent, monitor)));
+fn load_assignments(
+    db: &Database,
+    topology: &Topology,
+    monitor: MonitorIndex,
+) -> Vec<PastAssignment> {
+    let rows =
+        (0..topology.agents.len()).filter_map(|agent| db.assignment_history.get(&(agent, monitor)));
     let assignments = rows.flatten().map(|row| PastAssignment {
         region_id: topology.regions[topology.agents[row.agent].region].id,
         agent_id: topology.agents[row.agent].name.clone(),
@@ -65,7 +73,12 @@ fn load_assignments(db: &Database, topology: &Topology, monitor: MonitorIndex) -
 
 /// Loads a monitor's results as if they all arrived at `now`, because verdict history doesn't
 /// depend on arrival times.
-fn load_results(db: &Database, topology: &Topology, monitor: MonitorIndex, now: Timestamp) -> Vec<ReceivedReport> {
+fn load_results(
+    db: &Database,
+    topology: &Topology,
+    monitor: MonitorIndex,
+    now: Timestamp,
+) -> Vec<ReceivedReport> {
     let first_key = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
     let results = db.results.range(first_key(monitor)..first_key(monitor + 1));
     let arrivals = results.filter_map(|((_, region, revision, ..), report)| {

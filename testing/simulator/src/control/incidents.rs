@@ -63,12 +63,17 @@ pub(super) fn platform_incidents(
 }
 
 /// Locks and returns the subject's open incident, with the state needed to update it.
-pub(super) fn lock_open_incident(db: &mut Database, subject: Subject) -> Option<(IncidentId, OpenIncident)> {
+pub(super) fn lock_open_incident(
+    db: &mut Database,
+    subject: Subject,
+) -> Option<(IncidentId, OpenIncident)> {
     let id = *db.open_incidents.lock(&subject)?;
     let row = db.incidents.lock(&id)?.clone();
     let mut pending = db.pending_intents_for(id).map(|(_, intent)| intent);
-    let opening = pending.find(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
-    let phase = OutagePhase::new(row.paged, opening.map(|intent| intent.suppression_reason.is_some()));
+    let opening =
+        pending.find(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
+    let phase =
+        OutagePhase::new(row.paged, opening.map(|intent| intent.suppression_reason.is_some()));
 
     let open = OpenIncident {
         verdict: row.verdict,
@@ -97,7 +102,8 @@ pub(super) fn apply_condition(
     now: Timestamp,
 ) {
     let (id, open) = lock_open_incident(db, subject).unzip();
-    let change = condition(open.as_ref()).and_then(|condition| incident::reconcile(open.as_ref(), condition, now));
+    let change = condition(open.as_ref())
+        .and_then(|condition| incident::reconcile(open.as_ref(), condition, now));
     if let Some(change) = change {
         store_change(db, subject, id, (change, None), events, now);
     }
@@ -165,7 +171,12 @@ pub(super) fn store_change(
         db.intents.put((id, row.last_event), intent);
         db.pending_intents.put((id, row.last_event), ());
         let event = row.last_event;
-        events.push(ControlEvent::IntentChanged { incident: id, event, kind: request.kind, outcome: None });
+        events.push(ControlEvent::IntentChanged {
+            incident: id,
+            event,
+            kind: request.kind,
+            outcome: None,
+        });
     }
 
     db.incidents.put(id, row.clone());

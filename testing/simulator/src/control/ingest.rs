@@ -5,12 +5,12 @@ use super::confirmations;
 use super::database::{BatchRow, Database};
 use super::note::{ControlEvent, StoredResult};
 use super::reports::PendingReports;
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::{LatestCheck, SlotReport, can_check_target};
 use hyperverge_control_core::ids::{BootId, MonitorId};
 use hyperverge_control_core::results::{
-    AcceptedRow, AssignedSlots, NewResult, RowValidator, MAX_CLOCK_SKEW,
+    AcceptedRow, AssignedSlots, MAX_CLOCK_SKEW, NewResult, RowValidator,
 };
 use hyperverge_control_core::time::{Micros, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
@@ -77,7 +77,9 @@ fn store_batch(
     if batch.number < expected {
         let existing = db.batches.get(&(agent, lane, batch.number)).copied();
         let rows = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX);
-        return acknowledge(existing.unwrap_or(BatchRow { duplicates: rows, ..BatchRow::default() }));
+        return acknowledge(
+            existing.unwrap_or(BatchRow { duplicates: rows, ..BatchRow::default() }),
+        );
     }
     if batch.number > expected {
         return BatchResponse::Rejected(Refusal {
@@ -99,7 +101,13 @@ fn store_batch(
     db.batches.put((agent, lane, batch.number), row);
     db.lanes.put((agent, lane), expected + 1);
     let BatchRow { rejected, outdated, .. } = row;
-    events.push(ControlEvent::BatchCommitted { agent, lane, number: batch.number, rejected, outdated });
+    events.push(ControlEvent::BatchCommitted {
+        agent,
+        lane,
+        number: batch.number,
+        rejected,
+        outdated,
+    });
     acknowledge(row)
 }
 
@@ -122,7 +130,8 @@ fn advance_watermark(
     latest: Timestamp,
 ) {
     let watermark = watermark.min(latest);
-    if db.complete_through.get(&agent).is_none_or(|stored| *stored < watermark || *stored > latest) {
+    if db.complete_through.get(&agent).is_none_or(|stored| *stored < watermark || *stored > latest)
+    {
         db.complete_through.put(agent, watermark);
     }
 }
@@ -144,15 +153,19 @@ fn store_rows(
     let mut counts = BatchRow::default();
     let mut accepted = Vec::with_capacity(batch.rows.len());
     for row in &batch.rows {
-        let validated =
-            validator.validate_row(row).ok().and_then(|valid| Some((monitor_index(&valid.row.monitor_id)?, valid)));
+        let validated = validator
+            .validate_row(row)
+            .ok()
+            .and_then(|valid| Some((monitor_index(&valid.row.monitor_id)?, valid)));
         let Some((monitor, AcceptedRow { row, outcome, report })) = validated else {
             counts.count_rejected(topology, &row.monitor_id, row.revision);
             continue;
         };
         record_first_check(db, (monitor, region), report.as_ref());
-        accepted
-            .push((to_stored_result(monitor, agent, region, &row, outcome, !batch.undated), report.clone()));
+        accepted.push((
+            to_stored_result(monitor, agent, region, &row, outcome, !batch.undated),
+            report.clone(),
+        ));
         reports.add((monitor, region, row.revision), agent, report);
     }
 
@@ -187,7 +200,8 @@ impl BatchRow {
     fn count_rejected(&mut self, topology: &Topology, monitor_id: &[u8], revision: u64) {
         let monitor =
             MonitorId::from_slice(monitor_id).ok().and_then(|id| topology.monitor_by_id.get(&id));
-        let latest_revision = monitor.map(|monitor| topology.monitors[*monitor].revision.unsigned_abs());
+        let latest_revision =
+            monitor.map(|monitor| topology.monitors[*monitor].revision.unsigned_abs());
         self.rejected += 1;
         self.outdated += u32::from(latest_revision.is_some_and(|latest| revision < latest));
     }
@@ -234,7 +248,12 @@ fn build_validator(
 
     let boot = BootId::from_slice(&batch.boot_id).unwrap_or_default();
     let boot = batch.undated.then_some(boot);
-    RowValidator::new(assigned, confirmations::orders_for_batch(db, topology, agent, batch), boot, now)
+    RowValidator::new(
+        assigned,
+        confirmations::orders_for_batch(db, topology, agent, batch),
+        boot,
+        now,
+    )
 }
 
 /// Converts an accepted row to a `StoredResult`. Also returns the confirmation or boot ID that
@@ -271,8 +290,8 @@ fn update_latest_check(db: &mut Database, result: &StoredResult, undated: bool) 
     let key = (result.monitor, result.region);
     let previous = db.latest_checks.get(&key).filter(|(revision, _)| *revision == result.revision);
     let previous = previous.map(|(_, latest)| *latest);
-    let is_newer =
-        previous.is_none_or(|previous| previous.started_at < Timestamp::from_millis(result.started_at));
+    let is_newer = previous
+        .is_none_or(|previous| previous.started_at < Timestamp::from_millis(result.started_at));
     if undated {
         return is_newer;
     }

@@ -28,7 +28,7 @@ mod transaction;
 mod trust;
 
 use crate::random::{Random, Stream};
-use crate::world::topology::{Topology, MonitorIndex};
+use crate::world::topology::{MonitorIndex, Topology};
 use database::Database;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::MonitorState;
@@ -143,8 +143,9 @@ impl ControlPlane {
 
     /// Picks a random replica that can accept a new session.
     pub fn pick_replica(&mut self, now: i64) -> Option<usize> {
-        let running: Vec<usize> =
-            (0..self.replicas.len()).filter(|index| self.replicas[*index].is_running(now)).collect();
+        let running: Vec<usize> = (0..self.replicas.len())
+            .filter(|index| self.replicas[*index].is_running(now))
+            .collect();
         self.random.choose(&running).copied()
     }
 }

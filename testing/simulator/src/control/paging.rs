@@ -1,17 +1,18 @@
 //! Loads the input for notification decisions.
 
 use super::database::{Database, IncidentId, IncidentRow};
-use super::incidents::{number_to_uuid, uuid_to_number, platform_incidents};
+use super::incidents::{number_to_uuid, platform_incidents, uuid_to_number};
 use super::{confirmations, evaluation, trust};
-use crate::world::topology::{Topology, MonitorIndex};
+use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope, Verdict};
 use hyperverge_control_core::ids;
 use hyperverge_control_core::ids::{GroupId, MonitorId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    AffectedMonitors, Cause, ChannelTarget, Input, LastOutage, MonitorFacts, MonitorPopulation,
-    PagingSnapshot, ParentFacts, RECENT_WARNING_WINDOW, AlertDeliveryStatus, RecipientResolver, StoredGroup,
-    PendingIntent, QueuedIntent, causes_to_count, is_certificate_related, count_population,
+    AffectedMonitors, AlertDeliveryStatus, Cause, ChannelTarget, Input, LastOutage, MonitorFacts,
+    MonitorPopulation, PagingSnapshot, ParentFacts, PendingIntent, QueuedIntent,
+    RECENT_WARNING_WINDOW, RecipientResolver, StoredGroup, causes_to_count, count_population,
+    is_certificate_related,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
@@ -34,7 +35,11 @@ fn unresolved_members<'a>(
     id: u64,
     group: &'a StoredGroup,
 ) -> impl Iterator<Item = &'a IncidentRow> {
-    let open = db.open_incidents.iter().chain(db.suspended_warnings.iter()).filter_map(|(_, id)| db.incidents.get(id));
+    let open = db
+        .open_incidents
+        .iter()
+        .chain(db.suspended_warnings.iter())
+        .filter_map(|(_, id)| db.incidents.get(id));
     open.filter(move |row| row.group == Some(id) && (row.paged || group.quiet))
 }
 
@@ -62,7 +67,8 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         })
         .collect();
     let leads = groups.values().map(|(group, _)| uuid_to_number(group.lead_incident_id));
-    let incident_ids: BTreeSet<IncidentId> = pending.iter().copied().chain(down).chain(leads).collect();
+    let incident_ids: BTreeSet<IncidentId> =
+        pending.iter().copied().chain(down).chain(leads).collect();
     let rows = || incident_ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
 
     let intents = db.pending_intents.iter().filter_map(|((incident, event), ())| {
@@ -94,16 +100,20 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         Some((name, load_parent_facts(db, topology, index, now)?))
     });
 
-    let is_single_region_outage = |row: &IncidentRow| row.verdict == Verdict::Down && row.regions.len() == 1;
-    let has_single_region_outage = pending.iter().filter_map(|id| db.incidents.get(id)).any(is_single_region_outage);
+    let is_single_region_outage =
+        |row: &IncidentRow| row.verdict == Verdict::Down && row.regions.len() == 1;
+    let has_single_region_outage =
+        pending.iter().filter_map(|id| db.incidents.get(id)).any(is_single_region_outage);
     PagingSnapshot {
         parents: parents.collect(),
-        delivery_statuses: rows().map(|(id, _)| (number_to_uuid(id), delivery_status(db, id))).collect(),
+        delivery_statuses: rows()
+            .map(|(id, _)| (number_to_uuid(id), delivery_status(db, id)))
+            .collect(),
         region_last_healthy_at: if has_single_region_outage {
-trust::load_fleet(db, topology).last_healthy_by_region(now)
-} else {
-BTreeMap::new()
-},
+            trust::load_fleet(db, topology).last_healthy_by_region(now)
+        } else {
+            BTreeMap::new()
+        },
         offline_regions: offline_regions(db, topology),
         affected: affected_monitors(db, topology, &pending),
         objectives: BTreeMap::new(),
@@ -147,14 +157,21 @@ pub(super) fn load_monitor_facts(
         // Recompute the verdict if a notification is pending, because the stored verdict may be
         // stale.
         verdict: if has_pending_intent {
-evaluation::load_monitor(db, topology, monitor).current_verdict(now)
-} else {
-stored_verdict().unwrap_or(Verdict::Unknown)
-},
+            evaluation::load_monitor(db, topology, monitor).current_verdict(now)
+        } else {
+            stored_verdict().unwrap_or(Verdict::Unknown)
+        },
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
-        revised_at: revision.filter(|revision| revision.number > 1).map(|revision| revision.created_at),
-        is_intermittent: db.recent_checks.get(&monitor).is_some_and(|recent| recent.is_rate_suspected()),
-        failed_at: has_pending_intent.then(|| evaluation::load_monitor(db, topology, monitor).quorum_failed_at(now)).flatten(),
+        revised_at: revision
+            .filter(|revision| revision.number > 1)
+            .map(|revision| revision.created_at),
+        is_intermittent: db
+            .recent_checks
+            .get(&monitor)
+            .is_some_and(|recent| recent.is_rate_suspected()),
+        failed_at: has_pending_intent
+            .then(|| evaluation::load_monitor(db, topology, monitor).quorum_failed_at(now))
+            .flatten(),
         addresses: [topology.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
         output: None,
@@ -172,7 +189,8 @@ fn load_parent_facts(
     Some(ParentFacts {
         verdict: state.verdict,
         since: state.since,
-        confirmation: confirmation.map(|confirmation| confirmations::summarise_round(confirmation, now)),
+        confirmation: confirmation
+            .map(|confirmation| confirmations::summarise_round(confirmation, now)),
         last_outage: last_outage(db, monitor),
         last_healthy_at: evaluation::load_monitor(db, topology, monitor).last_healthy_at(now),
     })
@@ -217,7 +235,9 @@ pub(super) fn count_monitors_by_cause(
     let neighbours = MonitorPopulation {
         sample_weight: None,
         last_healthy_at: trust::load_fleet(db, topology).last_healthy_by_monitor(now),
-        addresses: monitors().map(|(_, entry)| (entry.id, [entry.monitor.address.clone()].into())).collect(),
+        addresses: monitors()
+            .map(|(_, entry)| (entry.id, [entry.monitor.address.clone()].into()))
+            .collect(),
         regions: regions.collect(),
     };
     let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
@@ -249,7 +269,8 @@ fn delivery_status(db: &Database, incident: IncidentId) -> AlertDeliveryStatus {
 }
 
 fn offline_regions(db: &Database, topology: &Topology) -> BTreeSet<String> {
-    let offline = platform_incidents(db).filter(|(_, cause)| cause.is_some_and(|cause| cause == AGENT_OFFLINE));
+    let offline = platform_incidents(db)
+        .filter(|(_, cause)| cause.is_some_and(|cause| cause == AGENT_OFFLINE));
     let regions = offline.filter(|((kind, _), _)| *kind == SubjectKind::Region);
     regions.map(|((_, region), _)| topology.regions[region].name.clone()).collect()
 }

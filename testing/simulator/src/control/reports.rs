@@ -4,7 +4,7 @@
 use super::database::Database;
 use super::note::ControlEvent;
 use super::{confirmations, evaluation};
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_control_core::correlation::{LatestCheck, SlotReport};
 use hyperverge_control_core::evaluation::RegionReports;
 use hyperverge_control_core::time::Timestamp;

@@ -24,7 +24,8 @@ pub enum Task {
 
 impl Task {
     /// All periodic tasks.
-    pub const ALL: [Self; 4] = [Self::SyncSessions, Self::Liveness, Self::Planner, Self::Correlator];
+    pub const ALL: [Self; 4] =
+        [Self::SyncSessions, Self::Liveness, Self::Planner, Self::Correlator];
 
     /// Returns the interval between runs, in milliseconds.
     pub fn period(self) -> i64 {
@@ -95,7 +96,8 @@ impl ControlPlane {
             return false;
         }
 
-        let is_due = last_check.is_none_or(|last| !(last..last + TRUST_CHECK_INTERVAL_MS).contains(&clock));
+        let is_due =
+            last_check.is_none_or(|last| !(last..last + TRUST_CHECK_INTERVAL_MS).contains(&clock));
         if is_due {
             *last_check = Some(clock);
         }
@@ -106,7 +108,8 @@ impl ControlPlane {
         let sessions = self.replicas[replica].sessions.iter_mut();
         let heartbeats: Vec<_> = sessions
             .filter_map(|(agent, session)| {
-                std::mem::take(&mut session.has_pending_heartbeat).then_some((*agent, session.connection))
+                std::mem::take(&mut session.has_pending_heartbeat)
+                    .then_some((*agent, session.connection))
             })
             .collect();
         if heartbeats.is_empty() { Vec::new() } else { vec![Work::Heartbeats(heartbeats)] }
@@ -133,13 +136,21 @@ impl ControlPlane {
 
     /// Returns the confirmation orders not yet sent to the replica's sessions, and marks them as
     /// sent.
-    pub fn take_unsent_orders(&mut self, topology: &Topology, replica: usize, now: i64) -> Vec<(u64, ConfirmationRound)> {
+    pub fn take_unsent_orders(
+        &mut self,
+        topology: &Topology,
+        replica: usize,
+        now: i64,
+    ) -> Vec<(u64, ConfirmationRound)> {
         let clock = self.clock(now);
         let mut unsent = Vec::new();
         for (agent, session) in &mut self.replicas[replica].sessions {
-            for (id, order) in
-                confirmations::open_orders(&self.db, topology, *agent, Timestamp::from_millis(clock))
-            {
+            for (id, order) in confirmations::open_orders(
+                &self.db,
+                topology,
+                *agent,
+                Timestamp::from_millis(clock),
+            ) {
                 if session.sent_orders.insert(id) {
                     unsent.push((session.connection, order));
                 }

@@ -6,7 +6,7 @@ use super::note::ControlEvent;
 use super::reports::PendingReports;
 use super::rounds::Task;
 use super::{ControlPlane, confirmations, correlator, fleet};
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::liveness::Settings;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
@@ -112,7 +112,8 @@ impl ControlPlane {
         match &pending.work {
             Work::Ingest(group) => {
                 let mut reports = PendingReports::default();
-                pending.responses = ingest::store_batches(db, topology, group, &mut reports, events, clock);
+                pending.responses =
+                    ingest::store_batches(db, topology, group, &mut reports, events, clock);
                 if alerting_enabled {
                     reports.evaluate_monitors(db, topology, events, clock);
                 }
@@ -122,7 +123,8 @@ impl ControlPlane {
             }),
             Work::AcquireLease(task) => {
                 if let Some((name, ttl_ms)) = task.lease() {
-                    pending.fence = db.acquire_lease(name, holder, TimeDelta::from_millis(ttl_ms), clock);
+                    pending.fence =
+                        db.acquire_lease(name, holder, TimeDelta::from_millis(ttl_ms), clock);
                 }
             }
             Work::Liveness { fence } => {
@@ -136,7 +138,8 @@ impl ControlPlane {
             Work::EvaluateStale { fence } => {
                 let cursor = self.replicas[replica].cursor;
                 if db.verify_lease("liveness", holder, *fence, clock) {
-                    pending.cursor = fleet::evaluate_stale_monitors(db, topology, cursor, events, clock);
+                    pending.cursor =
+                        fleet::evaluate_stale_monitors(db, topology, cursor, events, clock);
                 }
             }
             Work::Planner { fence } => {
@@ -172,8 +175,10 @@ impl ControlPlane {
     fn finish_transaction(&mut self, pending: PendingTransaction, now: i64) -> CommitOutcome {
         let PendingTransaction { replica, work, attempt, .. } = pending;
         let reachable = self.is_database_reachable(now);
-        let started_before_outage = self.database_outage.is_some_and(|(from, _)| pending.started_at < from);
-        let ack_lost = !reachable && started_before_outage && self.random.chance(UNACKED_COMMIT_PROBABILITY);
+        let started_before_outage =
+            self.database_outage.is_some_and(|(from, _)| pending.started_at < from);
+        let ack_lost =
+            !reachable && started_before_outage && self.random.chance(UNACKED_COMMIT_PROBABILITY);
         let committed = (reachable || ack_lost) && self.db.commit(pending.transaction);
         if !committed || ack_lost {
             let failed = self.handle_failure(replica, work, attempt, reachable);
@@ -186,8 +191,9 @@ impl ControlPlane {
         match work {
             Work::Ingest(group) => {
                 let replies = group.iter().zip(pending.responses);
-                outcome.responses =
-                    replies.map(|(batch, response)| (batch.agent, batch.connection, response)).collect();
+                outcome.responses = replies
+                    .map(|(batch, response)| (batch.agent, batch.connection, response))
+                    .collect();
                 self.replicas[replica].ingesting = false;
                 outcome.next_work.extend(self.next_ingest_work(replica));
             }
@@ -201,10 +207,13 @@ impl ControlPlane {
             }
             Work::Planner { .. } => self.mark_idle(replica, Task::Planner),
             Work::Liveness { fence } => {
-                let since = self.replicas[replica].listening_period.map_or(clock, |(since, _)| since);
+                let since =
+                    self.replicas[replica].listening_period.map_or(clock, |(since, _)| since);
                 if self.alerting_enabled
-                    && Settings::default()
-                        .grace_period_elapsed(Timestamp::from_millis(since), Timestamp::from_millis(clock))
+                    && Settings::default().grace_period_elapsed(
+                        Timestamp::from_millis(since),
+                        Timestamp::from_millis(clock),
+                    )
                 {
                     outcome.next_work.push(Work::EvaluateStale { fence });
                 } else {
@@ -244,7 +253,13 @@ impl ControlPlane {
         }
     }
 
-    fn handle_failure(&mut self, replica: usize, work: Work, attempt: u32, reachable: bool) -> CommitOutcome {
+    fn handle_failure(
+        &mut self,
+        replica: usize,
+        work: Work,
+        attempt: u32,
+        reachable: bool,
+    ) -> CommitOutcome {
         let mut outcome = CommitOutcome::default();
         match &work {
             Work::Ingest(_) if reachable && attempt < MAX_ATTEMPTS => {
@@ -252,11 +267,14 @@ impl ControlPlane {
             }
             // Retry promptly, as production does: a blocked lease query rereads the row, and a
             // correlator that loses a race is woken immediately.
-            Work::AcquireLease(_) | Work::Correlate { .. } if reachable && attempt < MAX_ATTEMPTS => {
+            Work::AcquireLease(_) | Work::Correlate { .. }
+                if reachable && attempt < MAX_ATTEMPTS =>
+            {
                 outcome.retry = Some((work, attempt + 1, 20));
             }
             Work::Ingest(group) => {
-                let replies = group.iter().map(|batch| (batch.agent, batch.connection, busy_response(batch)));
+                let replies =
+                    group.iter().map(|batch| (batch.agent, batch.connection, busy_response(batch)));
                 outcome.responses = replies.collect();
                 self.replicas[replica].ingesting = false;
                 outcome.next_work.extend(self.next_ingest_work(replica));
@@ -265,13 +283,17 @@ impl ControlPlane {
             Work::Heartbeats(heartbeats) => {
                 for (agent, connection) in heartbeats {
                     let session = self.replicas[replica].sessions.get_mut(agent);
-                    if let Some(session) = session.filter(|session| session.connection == *connection) {
+                    if let Some(session) =
+                        session.filter(|session| session.connection == *connection)
+                    {
                         session.has_pending_heartbeat = true;
                     }
                 }
             }
             Work::AcquireLease(task) => self.mark_idle(replica, *task),
-            Work::Liveness { .. } | Work::EvaluateStale { .. } => self.mark_idle(replica, Task::Liveness),
+            Work::Liveness { .. } | Work::EvaluateStale { .. } => {
+                self.mark_idle(replica, Task::Liveness)
+            }
             Work::Planner { .. } => self.mark_idle(replica, Task::Planner),
             Work::Correlate { .. } => self.mark_idle(replica, Task::Correlator),
             // Retry indefinitely, because schedulers keep polling for unsigned orders.

@@ -1,15 +1,15 @@
 //! Evaluates which agents lose or regain trust, and stores the changes.
 
 use super::database::{Database, Subject};
-use super::incidents::{apply_condition, platform_incidents, subject_id, find_subject};
+use super::incidents::{apply_condition, find_subject, platform_incidents, subject_id};
 use super::note::ControlEvent;
 use super::{confirmations, evaluation};
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{DISTRUSTED, RegionAssignment};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{
-    AssignmentState, AgentTrust, FleetMonitor, FleetSnapshot, MIN_UNRELATED_TARGETS, evaluate_trust,
+    AgentTrust, AssignmentState, FleetMonitor, FleetSnapshot, MIN_UNRELATED_TARGETS, evaluate_trust,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,7 +28,12 @@ pub(super) fn needs_evaluation(db: &Database) -> bool {
 }
 
 /// Compares the agents' results and stores any changes in trust.
-pub(super) fn update_agent_trust(db: &mut Database, topology: &Topology, events: &mut Vec<ControlEvent>, now: Timestamp) {
+pub(super) fn update_agent_trust(
+    db: &mut Database,
+    topology: &Topology,
+    events: &mut Vec<ControlEvent>,
+    now: Timestamp,
+) {
     let mut fleet = load_fleet(db, topology);
     fleet.networks = monitor_networks(topology);
     let changes = evaluate_trust(&fleet, now);
@@ -63,7 +68,13 @@ pub(super) fn update_agent_trust(db: &mut Database, topology: &Topology, events:
             apply_condition(
                 db,
                 subject,
-                |_| Some(changes.opening_condition(fault, TimeDelta::from_millis(topology.group_wait_ms), now)),
+                |_| {
+                    Some(changes.opening_condition(
+                        fault,
+                        TimeDelta::from_millis(topology.group_wait_ms),
+                        now,
+                    ))
+                },
                 events,
                 now,
             );
@@ -72,12 +83,19 @@ pub(super) fn update_agent_trust(db: &mut Database, topology: &Topology, events:
     for (kind, id) in &changes.plan.incidents_to_resolve {
         let Some(subject) = find_subject(topology, *kind, id) else { continue };
         let name = crate::report::subject_name(topology, subject);
-        apply_condition(db, subject, |open| Some(changes.closing_condition((*kind, id), &name, open?, now)), events, now);
+        apply_condition(
+            db,
+            subject,
+            |open| Some(changes.closing_condition((*kind, id), &name, open?, now)),
+            events,
+            now,
+        );
     }
 
     // Re-evaluate the affected monitors, because gaining or losing a vote can change their
     // verdicts.
-    let affected: BTreeSet<MonitorIndex> = changes.affected_monitors.iter().filter_map(monitor_index).collect();
+    let affected: BTreeSet<MonitorIndex> =
+        changes.affected_monitors.iter().filter_map(monitor_index).collect();
     for monitor in affected {
         evaluation::evaluate(db, topology, monitor, &[], events, now);
     }
@@ -104,7 +122,12 @@ pub(super) fn load_fleet(db: &Database, topology: &Topology) -> FleetSnapshot {
             distrusted: db.distrusted.get(&current.agent).is_some(),
         },
         row: db.region_states.get(&(*monitor, *region)).cloned(),
-        confirmed_healthy_at: confirmations::last_successful_round_at(db, *monitor, *region, current.agent),
+        confirmed_healthy_at: confirmations::last_successful_round_at(
+            db,
+            *monitor,
+            *region,
+            current.agent,
+        ),
     });
     let monitors = topology.monitors.iter().map(|monitor| {
         let revision = monitor.revision;

@@ -1,17 +1,23 @@
 //! Generates random monitor edits, pauses and deletions.
 
-use super::{WARM_UP_SECS, MAX_FAULT_SECS, FAULT_WINDOW_SECS, name_field};
+use super::{FAULT_WINDOW_SECS, MAX_FAULT_SECS, WARM_UP_SECS, name_field};
 use crate::random::Random;
 use serde_json::{Value, json};
 
 /// Generates a scenario's monitor changes, with at most one kind of change per monitor.
-pub(super) fn random_changes(monitors: &[Value], regions: &[String], random: &mut Random) -> Vec<Value> {
+pub(super) fn random_changes(
+    monitors: &[Value],
+    regions: &[String],
+    random: &mut Random,
+) -> Vec<Value> {
     // Leave half of the scenarios without changes, because detection times aren't verified for
     // changed monitors.
     let probability = if random.chance(0.5) { 0.4 } else { 0.0 };
     let mut changes = Vec::new();
     for (index, monitor) in monitors.iter().enumerate() {
-        let Some(name) = name_field(monitor).filter(|_| random.chance(probability)) else { continue };
+        let Some(name) = name_field(monitor).filter(|_| random.chance(probability)) else {
+            continue;
+        };
         let change = |at: i64, key: &str, value: Value| json!({ "at": format!("{at}s"), "monitors": [name], key: value });
         let at = random.between(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS);
         match random.between(0, 4) {

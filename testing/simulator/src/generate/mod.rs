@@ -11,7 +11,7 @@ mod pick;
 mod shrink;
 
 use crate::random::{Random, Stream};
-use crate::scenario::{Fault, FaultKind, Scenario, Component, ScenarioError, read};
+use crate::scenario::{Component, Fault, FaultKind, Scenario, ScenarioError, read};
 use hyperverge_protocol::duration::Span;
 use pick::{random_monitor, random_region};
 use serde_json::{Value, json};
@@ -29,11 +29,14 @@ const MAX_PARTIAL_FAULT_SECS: i64 = 1_500;
 /// Generates the scenario for `seed`.
 pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
     let mut random = Random::new(seed, Stream::Scenarios);
-    let regions: Vec<Value> = (0..random.between(2, 5)).map(|index| random_region(index, &mut random)).collect();
+    let regions: Vec<Value> =
+        (0..random.between(2, 5)).map(|index| random_region(index, &mut random)).collect();
     let allow_single_vote = random.chance(0.12);
-    let monitor_count = if random.chance(0.25) { random.between(10, 20) } else { random.between(2, 9) };
-    let monitors: Vec<Value> =
-        (0..monitor_count).map(|index| random_monitor(index, regions.len(), allow_single_vote, &mut random)).collect();
+    let monitor_count =
+        if random.chance(0.25) { random.between(10, 20) } else { random.between(2, 9) };
+    let monitors: Vec<Value> = (0..monitor_count)
+        .map(|index| random_monitor(index, regions.len(), allow_single_vote, &mut random))
+        .collect();
     let replicas = if random.chance(0.4) { 2 } else { 1 };
     let region_names: Vec<String> = regions.iter().filter_map(name_field).collect();
     let monitor_names: Vec<String> = monitors.iter().filter_map(name_field).collect();
@@ -41,7 +44,8 @@ pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
     let mut faults = Vec::new();
     for _ in 0..random.between(1, 5) {
         let fault = random_fault(&region_names, &monitor_names, replicas, &mut random);
-        let breaks_other_region = |other: &Fault| causes_false_failures(other.kind) && other.regions != fault.regions;
+        let breaks_other_region =
+            |other: &Fault| causes_false_failures(other.kind) && other.regions != fault.regions;
         let conflicts = causes_false_failures(fault.kind) && faults.iter().any(breaks_other_region);
         if !conflicts {
             faults.push(fault);
@@ -78,8 +82,12 @@ fn random_partial_fault(seed: u64, monitors: &[String]) -> Option<Fault> {
     let mut random = Random::new(!seed, Stream::Scenarios);
     let name = random.choose(monitors).filter(|_| random.chance(0.1))?.clone();
     let mut random_span = |min, max| Span::from_secs(random.between(min, max).unsigned_abs());
-    let mut fault = Fault::new(FaultKind::ServerError, random_span(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS));
-    (fault.duration, fault.monitors) = (Some(random_span(MAX_FAULT_SECS, MAX_PARTIAL_FAULT_SECS)), vec![name]);
+    let mut fault = Fault::new(
+        FaultKind::ServerError,
+        random_span(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS),
+    );
+    (fault.duration, fault.monitors) =
+        (Some(random_span(MAX_FAULT_SECS, MAX_PARTIAL_FAULT_SECS)), vec![name]);
     fault.failure_rate = *random.choose(&[0.1, 0.2, 0.33, 0.5, 0.8])?;
     Some(fault)
 }
@@ -143,23 +151,33 @@ const FAULT_KINDS: [FaultKind; 21] = [
     FaultKind::ControlClock,
 ];
 
-fn random_fault(regions: &[String], monitors: &[String], replicas: i64, random: &mut Random) -> Fault {
+fn random_fault(
+    regions: &[String],
+    monitors: &[String],
+    replicas: i64,
+    random: &mut Random,
+) -> Fault {
     // Favour target faults, because targets fail more often than HyperVerge's components.
     let is_target_fault = random.chance(0.5);
-    let kinds: Vec<FaultKind> =
-        FAULT_KINDS.into_iter().filter(|kind| (kind.component() == Component::Target) == is_target_fault).collect();
+    let kinds: Vec<FaultKind> = FAULT_KINDS
+        .into_iter()
+        .filter(|kind| (kind.component() == Component::Target) == is_target_fault)
+        .collect();
     let kind = random.choose(&kinds).copied().unwrap_or(FaultKind::Refuse);
     let span = |seconds: i64| Span::from_secs(seconds.unsigned_abs());
-    let choose_one = |names: &[String], random: &mut Random| random.choose(names).cloned().into_iter().collect();
+    let choose_one =
+        |names: &[String], random: &mut Random| random.choose(names).cloned().into_iter().collect();
 
-    let mut fault = Fault::new(kind, span(random.between(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS)));
+    let mut fault =
+        Fault::new(kind, span(random.between(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS)));
     if !kind.is_instantaneous() {
         fault.duration = Some(span(random.between(3, MAX_FAULT_SECS)));
     }
     match kind.component() {
         Component::Target => {
             let affects_all = random.chance(0.25);
-            fault.monitors = if affects_all { vec!["*".to_owned()] } else { choose_one(monitors, random) };
+            fault.monitors =
+                if affects_all { vec!["*".to_owned()] } else { choose_one(monitors, random) };
             if random.chance(0.3) {
                 fault.regions = choose_one(regions, random);
             }
@@ -183,17 +201,20 @@ fn randomise_parameters(fault: &mut Fault, random: &mut Random) {
     match fault.kind {
         FaultKind::Slow => fault.latency = Some(random_span(100, 12_000)),
         FaultKind::Flap => {
-            (fault.down, fault.up) = (Some(random_span(5_000, 60_000)), Some(random_span(5_000, 60_000)));
+            (fault.down, fault.up) =
+                (Some(random_span(5_000, 60_000)), Some(random_span(5_000, 60_000)));
         }
         FaultKind::LinkDelay => fault.delay = Some(random_span(100, 4_000)),
         FaultKind::LinkLoss => fault.loss = Some(0.3),
         FaultKind::AgentClock | FaultKind::ControlClock => {
             // Limit backward steps. No result counts as new until the clock has caught up, and that
             // must happen in time for the run to settle.
-            let max_backward_ms = if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
+            let max_backward_ms =
+                if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
             let forward = random_span(1_000, 3_600_000);
             let backward = random_span(1_000, max_backward_ms);
-            fault.clock_offset = Some(if random.chance(0.5) { forward.to_string() } else { format!("-{backward}") });
+            fault.clock_offset =
+                Some(if random.chance(0.5) { forward.to_string() } else { format!("-{backward}") });
         }
         FaultKind::AgentCrash => fault.reboot = random.chance(0.3),
         _ => {}

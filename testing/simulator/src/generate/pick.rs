@@ -16,13 +16,19 @@ pub(super) fn random_region(index: i64, random: &mut Random) -> Value {
 
 /// Generates the monitor with the given index. If `allow_single_vote` is set, its quorum may be a
 /// single region.
-pub(super) fn random_monitor(index: i64, region_count: usize, allow_single_vote: bool, random: &mut Random) -> Value {
+pub(super) fn random_monitor(
+    index: i64,
+    region_count: usize,
+    allow_single_vote: bool,
+    random: &mut Random,
+) -> Value {
     let interval = random.choose(&[10, 15, 20, 30, 60]).copied().unwrap_or(30);
     let timeout = random.choose(&[1, 3, 5, 10]).copied().unwrap_or(5).min(interval);
     let scheme = if random.chance(0.7) { "https" } else { "http" };
     let all_regions = random.chance(0.7) || region_count < 3;
     let (host, address) = random_target(index, random);
-    let region_names: Vec<String> = (1..region_count).map(|region| format!("region-{region}")).collect();
+    let region_names: Vec<String> =
+        (1..region_count).map(|region| format!("region-{region}")).collect();
     let voter_count = if all_regions { region_count } else { region_names.len() };
 
     let mut monitor = json!({

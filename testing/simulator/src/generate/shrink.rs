@@ -1,7 +1,7 @@
 //! Shrinks a failing scenario to a minimal reproduction.
 
 use crate::command::simulate;
-use crate::scenario::{ScenarioFile, Scenario, read};
+use crate::scenario::{Scenario, ScenarioFile, read};
 
 /// Maximum number of simulations to run while shrinking a scenario.
 const MAX_RUNS: usize = 60;
@@ -16,7 +16,8 @@ pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
             runs += 1;
             let text = toml::to_string(&file).ok()?;
             let scenario = read(&text, &smallest.name).ok()?;
-            (runs <= MAX_RUNS && violation_signature(&scenario, seed).as_ref() == Some(&violation)).then_some(scenario)
+            (runs <= MAX_RUNS && violation_signature(&scenario, seed).as_ref() == Some(&violation))
+                .then_some(scenario)
         });
         match smaller {
             Some(smaller) if runs <= MAX_RUNS => smallest = smaller,

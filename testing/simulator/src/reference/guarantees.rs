@@ -1,13 +1,13 @@
 //! Checks the alerting guarantees: unknown states are reported, a parent's outage suppresses its
 //! children's alerts, and each outage alerts only once.
 
-use super::timeliness::may_be_suppressed;
 use super::observed::{MaxVoteAge, Observations};
+use super::timeliness::may_be_suppressed;
 use super::verdicts::poll_timer;
 use super::{CheckContext, was_recently_changed};
 use crate::control::database::IncidentId;
 use crate::control::note::SentNotice;
-use crate::world::topology::{Topology, MonitorIndex};
+use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::{NO_DATA_AFTER, UNCONFIRMED_AFTER};
 use hyperverge_control_core::notification::NoticeKind;
@@ -40,7 +40,10 @@ pub(super) struct GuaranteeChecker {
 
 impl GuaranteeChecker {
     pub(super) fn new(topology: &Topology) -> Self {
-        Self { timers: vec![StateTimers::default(); topology.monitors.len()], last_alert_at: BTreeMap::new() }
+        Self {
+            timers: vec![StateTimers::default(); topology.monitors.len()],
+            last_alert_at: BTreeMap::new(),
+        }
     }
 
     /// Records a verdict change.
@@ -51,7 +54,11 @@ impl GuaranteeChecker {
 
     /// Checks that a notification is neither repeated too soon nor about the child of a monitor
     /// that is down.
-    pub(super) fn check_notification(&mut self, ctx: &CheckContext<'_>, notice: &SentNotice) -> Vec<String> {
+    pub(super) fn check_notification(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        notice: &SentNotice,
+    ) -> Vec<String> {
         let mut violations = Vec::new();
         if notice.is_low_priority || notice.kind == NoticeKind::Resolved {
             return violations;
@@ -60,7 +67,10 @@ impl GuaranteeChecker {
         let monitors = |ids: &[IncidentId]| -> Vec<MonitorIndex> {
             let rows = ids.iter().filter_map(|id| ctx.control.db.incidents.get(id));
             let subjects = rows.map(|row| row.subject);
-            subjects.filter(|(kind, _)| *kind == SubjectKind::Monitor).map(|(_, index)| index).collect()
+            subjects
+                .filter(|(kind, _)| *kind == SubjectKind::Monitor)
+                .map(|(_, index)| index)
+                .collect()
         };
         let announced: Vec<IncidentId> = match notice.kind {
             // Exclude the lead incident, which was announced earlier.
@@ -76,14 +86,21 @@ impl GuaranteeChecker {
             }));
         }
 
-        let latest_down_at = monitors(&notice.members).iter().filter_map(|monitor| self.timers[*monitor].down_since).max();
+        let latest_down_at = monitors(&notice.members)
+            .iter()
+            .filter_map(|monitor| self.timers[*monitor].down_since)
+            .max();
         for channel in &notice.channels {
             let previous = self.last_alert_at.insert((notice.incident, *channel), ctx.now);
-            let too_soon =
-                previous.filter(|previous| ctx.now - previous < MIN_GROUP_UPDATE_INTERVAL.as_millis() - DECISION_LAG_MS);
+            let too_soon = previous.filter(|previous| {
+                ctx.now - previous < MIN_GROUP_UPDATE_INTERVAL.as_millis() - DECISION_LAG_MS
+            });
             // An update that announces more failing monitors is not a repeat.
-            let too_soon = too_soon.filter(|_| notice.kind == NoticeKind::Opened || announced.is_empty());
-            if let Some(previous) = too_soon.filter(|previous| latest_down_at.is_none_or(|down_at| down_at < *previous)) {
+            let too_soon =
+                too_soon.filter(|_| notice.kind == NoticeKind::Opened || announced.is_empty());
+            if let Some(previous) =
+                too_soon.filter(|previous| latest_down_at.is_none_or(|down_at| down_at < *previous))
+            {
                 let channel = &ctx.topology.channels[*channel];
                 let elapsed = ctx.now - previous;
                 let incident = notice.incident;
@@ -109,22 +126,34 @@ impl GuaranteeChecker {
 
     /// Checks that unknown verdicts are reported in time. The deadline is reset while the control
     /// plane is unavailable.
-    pub(super) fn tick(&mut self, ctx: &CheckContext<'_>, observations: &Observations, control_plane_down: bool) -> Vec<String> {
+    pub(super) fn tick(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        observations: &Observations,
+        control_plane_down: bool,
+    ) -> Vec<String> {
         let mut violations = Vec::new();
         for monitor in 0..self.timers.len() {
             let config = &ctx.topology.monitors[monitor];
             let state = ctx.control.db.monitor_states.get(&monitor);
-            let applies = config.spec.enabled && !control_plane_down && !was_recently_changed(ctx, monitor);
+            let applies =
+                config.spec.enabled && !control_plane_down && !was_recently_changed(ctx, monitor);
             let unknown = applies
                 && state.is_some_and(|state| state.verdict == Verdict::Unknown)
                 && !is_reported_or_suppressed(ctx, monitor);
-            let failing =
-                unknown && !observations.current_down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0)).is_empty();
+            let failing = unknown
+                && !observations
+                    .current_down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0))
+                    .is_empty();
 
             let slack = SLACK_MS + config.interval + config.timeout + ctx.topology.group_wait_ms;
             let timers = &mut self.timers[monitor];
-            let no_data_overdue =
-                poll_timer(&mut timers.unknown_since, unknown, ctx.now, NO_DATA_AFTER.as_millis() + slack);
+            let no_data_overdue = poll_timer(
+                &mut timers.unknown_since,
+                unknown,
+                ctx.now,
+                NO_DATA_AFTER.as_millis() + slack,
+            );
             let unconfirmed_overdue = poll_timer(
                 &mut timers.failing_since,
                 failing,
@@ -133,7 +162,9 @@ impl GuaranteeChecker {
             );
 
             let name = config.name();
-            violations.extend(no_data_overdue.map(|()| format!("nobody is told that {name} has no data")));
+            violations.extend(
+                no_data_overdue.map(|()| format!("nobody is told that {name} has no data")),
+            );
             violations.extend(unconfirmed_overdue.map(|()| {
                 format!("nobody is told that {name} fails, which only silence leaves unconfirmed")
             }));
@@ -149,6 +180,12 @@ fn is_reported_or_suppressed(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> b
     let incident = db.open_incidents.get(&(SubjectKind::Monitor, monitor));
     let row = incident.and_then(|id| db.incidents.get(id));
     let mut regions = ctx.topology.monitors[monitor].regions.iter();
-    let has_region_incident = regions.any(|region| db.open_incidents.contains(&(SubjectKind::Region, *region)));
-    row.is_some_and(|row| row.paged || row.alerted_as_warning || has_region_incident || may_be_suppressed(ctx, monitor))
+    let has_region_incident =
+        regions.any(|region| db.open_incidents.contains(&(SubjectKind::Region, *region)));
+    row.is_some_and(|row| {
+        row.paged
+            || row.alerted_as_warning
+            || has_region_incident
+            || may_be_suppressed(ctx, monitor)
+    })
 }

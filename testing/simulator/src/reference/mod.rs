@@ -22,11 +22,9 @@
 //! To add an invariant, write a method in the relevant module, call it from [`ReferenceModel::handle_event`],
 //! [`ReferenceModel::tick`] or [`ReferenceModel::finish`], and add a test to `tests.rs` that violates it.
 
-mod trust;
-mod timeliness;
+mod guarantees;
 mod notices;
 mod observed;
-mod guarantees;
 mod rates;
 mod related;
 mod results;
@@ -34,6 +32,8 @@ mod settled;
 mod silence;
 #[cfg(test)]
 mod tests;
+mod timeliness;
+mod trust;
 mod uptime;
 mod verdicts;
 
@@ -42,18 +42,18 @@ use crate::control::database::IncidentId;
 use crate::control::note::ControlEvent;
 use crate::limits::MAX_REPORTED_VIOLATIONS;
 use crate::scenario::{FaultKind, Scenario, to_millis};
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use crate::world::truth::GroundTruth;
-use trust::TrustChecker;
-use timeliness::{TimelinessChecker, slow_detection_limit};
+use guarantees::GuaranteeChecker;
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::wire::ResultBatch;
 use notices::NoticeChecker;
 use observed::{MaxVoteAge, Observations};
-use guarantees::GuaranteeChecker;
 use results::ResultChecker;
 use silence::MissingDataChecker;
+use timeliness::{TimelinessChecker, slow_detection_limit};
+use trust::TrustChecker;
 use verdicts::VerdictChecker;
 
 pub use timeliness::CheckCoverage;
@@ -97,7 +97,9 @@ pub(crate) struct CheckContext<'a> {
 /// still count.
 fn was_recently_changed(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
     let config = &ctx.topology.monitors[monitor];
-    config.changed_at.is_some_and(|changed_at| ctx.now - changed_at < RECOVERY_GRACE_MS + slow_detection_limit(config))
+    config.changed_at.is_some_and(|changed_at| {
+        ctx.now - changed_at < RECOVERY_GRACE_MS + slow_detection_limit(config)
+    })
 }
 
 /// Returns the minimum number of voting regions and the corresponding quorum.
@@ -105,12 +107,12 @@ fn was_recently_changed(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
 /// Once any region has checked the target, regions that never have may be excluded from the vote.
 fn min_voters_and_quorum(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> (usize, usize) {
     let config = &ctx.topology.monitors[monitor];
-    let has_checked = |region: &&usize| ctx.control.db.first_check_at.contains(&(monitor, **region));
+    let has_checked =
+        |region: &&usize| ctx.control.db.first_check_at.contains(&(monitor, **region));
     match config.regions.iter().filter(has_checked).count() {
         0 => (config.regions.len(), config.quorum),
         voters => {
-            let quorum =
-                config.spec.policy.quorum.votes(u32::try_from(voters).unwrap_or(u32::MAX));
+            let quorum = config.spec.policy.quorum.votes(u32::try_from(voters).unwrap_or(u32::MAX));
             (voters, quorum as usize)
         }
     }
@@ -125,7 +127,8 @@ impl ReferenceModel {
         let steps: Vec<(i64, i64)> = steps.filter(|(_, offset)| *offset < 0).collect();
         // The clock repeats a period as long as all backward steps combined.
         let total_rewind_ms: i64 = steps.iter().map(|(_, offset)| -offset).sum();
-        let clock_rewinds = steps.iter().map(|(at, _)| (*at, at + total_rewind_ms + RECOVERY_GRACE_MS));
+        let clock_rewinds =
+            steps.iter().map(|(at, _)| (*at, at + total_rewind_ms + RECOVERY_GRACE_MS));
 
         Self {
             clock_rewinds: clock_rewinds.collect(),
@@ -154,7 +157,12 @@ impl ReferenceModel {
             ControlEvent::BatchCommitted { agent, lane, number, rejected: refused, outdated } => {
                 let batch = (*agent, *lane, *number);
                 let rejected = (*refused, *outdated);
-                violations.extend(self.results.on_batch_committed(ctx, batch, rejected, self.has_clock_step));
+                violations.extend(self.results.on_batch_committed(
+                    ctx,
+                    batch,
+                    rejected,
+                    self.has_clock_step,
+                ));
                 self.silence.record_batch(ctx, *agent);
             }
             ControlEvent::VerdictChanged { monitor, from, to, .. } => {
@@ -163,7 +171,8 @@ impl ReferenceModel {
                 self.guarantees.on_verdict_changed(*monitor, *to, ctx.now);
                 match to {
                     // A paused control plane may commit a decision that it made before the pause.
-                    Verdict::Down if from == to && self.timeliness.is_control_plane_down(ctx.now, 0) => {}
+                    Verdict::Down
+                        if from == to && self.timeliness.is_control_plane_down(ctx.now, 0) => {}
                     Verdict::Down => {
                         violations.extend(self.check_quorum(ctx, *monitor, "is down"));
                         if *from != Verdict::Down {
@@ -179,7 +188,8 @@ impl ReferenceModel {
                 violations.extend(TrustChecker::check_incident(ctx, *subject, *kind, row));
             }
             ControlEvent::GroupJoined { group, incident, role } => {
-                let (violation, announced) = self.notices.on_group_joined(ctx, *group, *incident, *role);
+                let (violation, announced) =
+                    self.notices.on_group_joined(ctx, *group, *incident, *role);
                 violations.extend(violation);
                 violations.extend(self.check_announced_quorums(ctx, announced.as_slice()));
             }
@@ -191,7 +201,9 @@ impl ReferenceModel {
                 }
                 violations.extend(self.check_announced_quorums(ctx, &announced));
             }
-            ControlEvent::MonitorChanged { monitor, .. } => self.observations.reset_monitor(*monitor),
+            ControlEvent::MonitorChanged { monitor, .. } => {
+                self.observations.reset_monitor(*monitor)
+            }
             ControlEvent::ConfirmationSkipped { monitor, reason, .. } => {
                 self.timeliness.on_confirmation_skipped(*monitor, *reason, ctx.now)
             }
@@ -205,13 +217,23 @@ impl ReferenceModel {
 
     /// Checks that each announced incident's monitor has a quorum, or had one while the incident
     /// was open.
-    fn check_announced_quorums(&self, ctx: &CheckContext<'_>, announced: &[IncidentId]) -> Vec<String> {
+    fn check_announced_quorums(
+        &self,
+        ctx: &CheckContext<'_>,
+        announced: &[IncidentId],
+    ) -> Vec<String> {
         let (open, resolved) = self.notices.monitors_requiring_quorum(announced);
-        let mut violations: Vec<String> =
-            open.iter().filter_map(|monitor| self.check_quorum(ctx, *monitor, "is paged")).collect();
+        let mut violations: Vec<String> = open
+            .iter()
+            .filter_map(|monitor| self.check_quorum(ctx, *monitor, "is paged"))
+            .collect();
         for (monitor, since) in resolved {
-            let had_quorum = self.observations.last_quorum_at(monitor).is_some_and(|quorum_at| quorum_at >= since);
-            if !had_quorum && !self.is_clock_rewound(ctx) && !rates::has_failure_rate(ctx, monitor) {
+            let had_quorum = self
+                .observations
+                .last_quorum_at(monitor)
+                .is_some_and(|quorum_at| quorum_at >= since);
+            if !had_quorum && !self.is_clock_rewound(ctx) && !rates::has_failure_rate(ctx, monitor)
+            {
                 let name = ctx.topology.monitors[monitor].name();
                 violations.push(format!("{name} is paged, and never had a quorum"));
             }
@@ -244,7 +266,10 @@ impl ReferenceModel {
 
     /// Returns a violation if the monitor is down or alerted without a quorum.
     fn check_quorum(&self, ctx: &CheckContext<'_>, monitor: usize, claim: &str) -> Option<String> {
-        if self.is_clock_rewound(ctx) || was_recently_changed(ctx, monitor) || rates::has_failure_rate(ctx, monitor) {
+        if self.is_clock_rewound(ctx)
+            || was_recently_changed(ctx, monitor)
+            || rates::has_failure_rate(ctx, monitor)
+        {
             return None;
         }
         self.observations
@@ -254,15 +279,22 @@ impl ReferenceModel {
 
     /// Returns a violation if a monitor goes down on the votes of regions whose latest check
     /// succeeded.
-    fn check_current_quorum(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+    fn check_current_quorum(
+        &self,
+        ctx: &CheckContext<'_>,
+        monitor: MonitorIndex,
+    ) -> Option<String> {
         let config = &ctx.topology.monitors[monitor];
         let vote_count = self.observations.current_down_votes(ctx, monitor, MaxVoteAge::Any).len();
-        let applies =
-            !self.has_clock_step && !was_recently_changed(ctx, monitor) && !rates::has_failure_rate(ctx, monitor);
+        let applies = !self.has_clock_step
+            && !was_recently_changed(ctx, monitor)
+            && !rates::has_failure_rate(ctx, monitor);
         let name = config.name();
         let (_, quorum) = min_voters_and_quorum(ctx, monitor);
         (applies && vote_count < quorum).then(|| {
-            format!("{name} turns down while {vote_count} regions of the {quorum} it needs see it fail")
+            format!(
+                "{name} turns down while {vote_count} regions of the {quorum} it needs see it fail"
+            )
         })
     }
 
@@ -279,7 +311,11 @@ impl ReferenceModel {
     }
 
     /// Runs the final checks at the end of the simulation.
-    pub(crate) fn finish(&mut self, ctx: &CheckContext<'_>, unacked_batches: &[(AgentIndex, usize)]) {
+    pub(crate) fn finish(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        unacked_batches: &[(AgentIndex, usize)],
+    ) {
         let mut violations = Vec::new();
         if self.timeliness.had_time_to_settle() && !rates::any_rate_may_persist(ctx) {
             violations.extend(settled::check_settled(ctx, unacked_batches));

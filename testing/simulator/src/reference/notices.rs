@@ -89,11 +89,14 @@ impl NoticeChecker {
                 let opened_at = ctx.now;
                 let resolved_at = None;
                 let announced_at = None;
-                self.incidents.insert(id, TrackedIncident { subject, opened_at, resolved_at, announced_at });
+                self.incidents
+                    .insert(id, TrackedIncident { subject, opened_at, resolved_at, announced_at });
                 if subject.0 == SubjectKind::Monitor {
                     self.by_monitor.entry(subject.1).or_default().push(id);
                 }
-                if subject.0 == SubjectKind::Monitor && !ctx.topology.monitors[subject.1].spec.enabled {
+                if subject.0 == SubjectKind::Monitor
+                    && !ctx.topology.monitors[subject.1].spec.enabled
+                {
                     return Some(format!("{} has an incident and is paused", name()));
                 }
 
@@ -139,12 +142,17 @@ impl NoticeChecker {
             notice.channels.iter().for_each(|channel| *channels.entry(*channel).or_default() += 1);
         }
         if notice.kind == NoticeKind::Resolved && notice.opening_included {
-            notice.channels.iter().for_each(|channel| *counts.opened.entry(*channel).or_default() += 1);
+            notice
+                .channels
+                .iter()
+                .for_each(|channel| *counts.opened.entry(*channel).or_default() += 1);
         }
         if notice.kind == NoticeKind::Widened {
             // A route may only match after the scope escalates, so count this as the opening alert
             // for its channels.
-            for channel in notice.channels.iter().filter(|channel| !counts.low_priority.contains_key(channel)) {
+            for channel in
+                notice.channels.iter().filter(|channel| !counts.low_priority.contains_key(channel))
+            {
                 counts.opened.entry(*channel).or_insert(1);
             }
         }
@@ -164,7 +172,8 @@ impl NoticeChecker {
 
         // When a group forms around an already announced incident, only the new members count as
         // state changes.
-        let only_adds_members = notice.kind == NoticeKind::Widened && !notice.newly_announced.contains(&notice.incident);
+        let only_adds_members = notice.kind == NoticeKind::Widened
+            && !notice.newly_announced.contains(&notice.incident);
         for member in if only_adds_members { &notice.newly_announced } else { &notice.members } {
             if let Some(TrackedIncident { subject: (SubjectKind::Monitor, monitor), .. }) =
                 self.incidents.get(member)
@@ -183,7 +192,10 @@ impl NoticeChecker {
         let announces_lead = is_opening && notice.newly_announced.contains(&notice.incident);
         let violation = announces_lead.then(|| self.mark_announced(ctx, notice.incident)).flatten();
         let announces = is_opening || notice.kind == NoticeKind::Widened;
-        (violation.into_iter().collect(), if announces { notice.newly_announced.clone() } else { Vec::new() })
+        (
+            violation.into_iter().collect(),
+            if announces { notice.newly_announced.clone() } else { Vec::new() },
+        )
     }
 
     /// Records that an incident joined a group. Returns any violation, and the incident's ID if it
@@ -206,7 +218,9 @@ impl NoticeChecker {
     fn mark_announced(&mut self, ctx: &CheckContext<'_>, incident: IncidentId) -> Option<String> {
         let tracked = self.incidents.get_mut(&incident)?;
         let previous = tracked.announced_at.replace(ctx.now);
-        previous.map(|previous| format!("the beginning of #{incident} was told at {previous} ms already"))
+        previous.map(|previous| {
+            format!("the beginning of #{incident} was told at {previous} ms already")
+        })
     }
 
     /// Returns the monitors of the open incidents, which must have a quorum now, and the monitors
@@ -230,17 +244,28 @@ impl NoticeChecker {
     /// Returns `true` if an outage alert was sent in the minute before `deadline`. Related
     /// incidents are delayed until that minute has passed.
     pub(super) fn has_recent_outage_alert(&self, deadline: i64) -> bool {
-        self.outage_alert_times.iter().any(|at| (deadline - MIN_GROUP_UPDATE_INTERVAL.as_millis()..=deadline).contains(at))
+        self.outage_alert_times
+            .iter()
+            .any(|at| (deadline - MIN_GROUP_UPDATE_INTERVAL.as_millis()..=deadline).contains(at))
     }
 
     /// Returns `true` if the monitor's incident that was open at `down_at` was announced by
     /// `deadline`.
-    pub(super) fn was_announced_by(&self, monitor: MonitorIndex, down_at: i64, deadline: i64) -> bool {
+    pub(super) fn was_announced_by(
+        &self,
+        monitor: MonitorIndex,
+        down_at: i64,
+        deadline: i64,
+    ) -> bool {
         let ids = self.by_monitor.get(&monitor).map(Vec::as_slice).unwrap_or_default();
-        let mut open_incidents = ids.iter().filter_map(|id| self.incidents.get(id)).filter(|tracked| {
-            tracked.opened_at <= down_at && tracked.resolved_at.is_none_or(|resolved| resolved > down_at)
-        });
-        open_incidents.any(|tracked| tracked.announced_at.is_some_and(|announced_at| announced_at <= deadline))
+        let mut open_incidents =
+            ids.iter().filter_map(|id| self.incidents.get(id)).filter(|tracked| {
+                tracked.opened_at <= down_at
+                    && tracked.resolved_at.is_none_or(|resolved| resolved > down_at)
+            });
+        open_incidents.any(|tracked| {
+            tracked.announced_at.is_some_and(|announced_at| announced_at <= deadline)
+        })
     }
 
     /// Returns a violation if a flapping monitor's incident resolved before the monitor had been
@@ -259,14 +284,17 @@ impl NoticeChecker {
         // Ignore notifications with future timestamps, which were sent before the clock was set
         // back.
         let age = |time: &i64| clock - time;
-        let recent = times.iter().filter(|time| (0..=to_ms(within.0) - max_delay).contains(&age(time)));
+        let recent =
+            times.iter().filter(|time| (0..=to_ms(within.0) - max_delay).contains(&age(time)));
         let recent = recent.count();
 
         let is_flapping = changes > 0 && recent > changes as usize;
         let healthy_ms = self.up_since.get(&monitor).map_or(0, |since| ctx.now - since);
         (is_flapping && healthy_ms < to_ms(settle.0) - 1_000).then(|| {
             let name = config.name();
-            format!("{name} ended after {recent} notices and {healthy_ms} ms of being well: it flaps")
+            format!(
+                "{name} ended after {recent} notices and {healthy_ms} ms of being well: it flaps"
+            )
         })
     }
 
@@ -280,13 +308,19 @@ impl NoticeChecker {
                 .chain(counts.low_priority.keys())
                 .chain(counts.resolved.keys());
             for channel in channels.collect::<BTreeSet<_>>() {
-                let count = |by_channel: &BTreeMap<usize, usize>| by_channel.get(channel).copied().unwrap_or(0);
+                let count = |by_channel: &BTreeMap<usize, usize>| {
+                    by_channel.get(channel).copied().unwrap_or(0)
+                };
                 let opened = count(&counts.opened);
                 let low_priority = count(&counts.low_priority);
                 let alerts = opened + low_priority;
                 let resolutions = count(&counts.resolved);
                 let never_alerted = alerts == 0 && !counts.via_group.contains(channel);
-                if opened > 1 || low_priority > MAX_LOW_PRIORITY_ALERTS || never_alerted || resolutions != 1 {
+                if opened > 1
+                    || low_priority > MAX_LOW_PRIORITY_ALERTS
+                    || never_alerted
+                    || resolutions != 1
+                {
                     let channel = &ctx.topology.channels[*channel];
                     violations.push(format!(
                         "{channel} was told {alerts} times that #{incident} began and {resolutions} times that it ended"

@@ -1,10 +1,10 @@
 //! Recounts region votes and quorums from the results that reached the control plane.
 
-use super::trust::TrustChecker;
 use super::related::count_unrelated;
+use super::trust::TrustChecker;
 use super::{CheckContext, min_voters_and_quorum};
 use crate::control::note::StoredResult;
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::outcome::Outcome;
 
@@ -55,8 +55,9 @@ impl RegionState {
     /// too, or was healthy by then and has checked since.
     fn is_witness_for(&self, suspect: &Self) -> bool {
         let checked_since = self.last_conclusive_at >= suspect.streak_started_at;
-        let was_healthy =
-            self.streak_started_at.zip(suspect.last_conclusive_at).is_some_and(|(healthy_since, failed_at)| healthy_since <= failed_at + MAX_CONFIRMATION_DELAY_MS);
+        let was_healthy = self.streak_started_at.zip(suspect.last_conclusive_at).is_some_and(
+            |(healthy_since, failed_at)| healthy_since <= failed_at + MAX_CONFIRMATION_DELAY_MS,
+        );
         self.failures > 0 || (checked_since && was_healthy)
     }
 
@@ -65,8 +66,17 @@ impl RegionState {
     ///
     /// A failure extends the streak unless a non-failure started after it. Any other result splits
     /// the streak.
-    fn record_out_of_order(&mut self, ctx: &CheckContext<'_>, result: &StoredResult, is_failure: bool, latest: i64) {
-        if self.last_non_failure_at.is_some_and(|non_failure_at| result.started_at <= non_failure_at) {
+    fn record_out_of_order(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        result: &StoredResult,
+        is_failure: bool,
+        latest: i64,
+    ) {
+        if self
+            .last_non_failure_at
+            .is_some_and(|non_failure_at| result.started_at <= non_failure_at)
+        {
             return;
         }
         if is_failure {
@@ -74,7 +84,9 @@ impl RegionState {
             return;
         }
         self.last_non_failure_at = Some(result.started_at);
-        if self.failures > 0 && self.streak_started_at.is_some_and(|since| since < result.started_at) {
+        if self.failures > 0
+            && self.streak_started_at.is_some_and(|since| since < result.started_at)
+        {
             (self.failures, self.streak_started_at) = (1, Some(latest));
         }
     }
@@ -86,14 +98,20 @@ impl RegionState {
             self.streak_started_at = Some(result.started_at);
         }
         self.failures += 1;
-        self.is_down |= self.failures >= ctx.topology.monitors[result.monitor].thresholds.fail_after;
+        self.is_down |=
+            self.failures >= ctx.topology.monitors[result.monitor].thresholds.fail_after;
 
         let to_virtual_time = |time: i64| time - ctx.control.clock(0);
         let from = to_virtual_time(result.started_at);
         let until = to_virtual_time(result.ended_at);
         let monitor = result.monitor;
         let region = result.region;
-        self.has_real_failure |= ctx.truth.fails_within(monitor, region, from - MAX_CLOCK_ERROR_MS, until + MAX_CLOCK_ERROR_MS);
+        self.has_real_failure |= ctx.truth.fails_within(
+            monitor,
+            region,
+            from - MAX_CLOCK_ERROR_MS,
+            until + MAX_CLOCK_ERROR_MS,
+        );
     }
 }
 
@@ -117,7 +135,10 @@ pub(super) struct Observations {
 impl Observations {
     pub(super) fn new(topology: &Topology) -> Self {
         Self {
-            states: vec![vec![RegionState::default(); topology.regions.len()]; topology.monitors.len()],
+            states: vec![
+                vec![RegionState::default(); topology.regions.len()];
+                topology.monitors.len()
+            ],
             quorum_at: vec![None; topology.monitors.len()],
         }
     }
@@ -178,7 +199,12 @@ impl Observations {
         if gap > policy.stale_after.as_millis() {
             let last_result_at = state.last_result_at;
             let slot = state.slot;
-            *state = RegionState { slot, last_result_at, last_non_failure_at: previous_at, ..RegionState::default() };
+            *state = RegionState {
+                slot,
+                last_result_at,
+                last_non_failure_at: previous_at,
+                ..RegionState::default()
+            };
         }
         if !is_failure {
             state.last_non_failure_at = Some(result.started_at);
@@ -213,10 +239,17 @@ impl Observations {
         for monitor in 0..self.states.len() {
             let state = &mut self.states[monitor][region];
             let assignment = ctx.control.db.assignments.get(&(monitor, region));
-            if assignment.is_some_and(|row| row.agent == agent) && (state.is_down || state.failures > 0) {
+            if assignment.is_some_and(|row| row.agent == agent)
+                && (state.is_down || state.failures > 0)
+            {
                 let slot = state.slot;
                 let last_result_at = state.last_result_at;
-                *state = RegionState { slot, last_result_at, last_non_failure_at: last_result_at, ..RegionState::default() };
+                *state = RegionState {
+                    slot,
+                    last_result_at,
+                    last_non_failure_at: last_result_at,
+                    ..RegionState::default()
+                };
             }
         }
     }
@@ -233,7 +266,12 @@ impl Observations {
     }
 
     /// Returns the trusted regions that vote down.
-    pub(super) fn down_votes(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex, age: MaxVoteAge) -> Vec<RegionIndex> {
+    pub(super) fn down_votes(
+        &self,
+        ctx: &CheckContext<'_>,
+        monitor: MonitorIndex,
+        age: MaxVoteAge,
+    ) -> Vec<RegionIndex> {
         let config = &ctx.topology.monitors[monitor];
         let clock = ctx.control.clock(ctx.now);
         let votes_down = |region: &&RegionIndex| {
@@ -251,7 +289,12 @@ impl Observations {
 
     /// Returns `true` if the region's vote comes from the currently assigned agent, and that agent
     /// has no backlog.
-    pub(super) fn is_vote_current(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex, region: usize) -> bool {
+    pub(super) fn is_vote_current(
+        &self,
+        ctx: &CheckContext<'_>,
+        monitor: MonitorIndex,
+        region: usize,
+    ) -> bool {
         let state = &self.states[monitor][region];
         let db = &ctx.control.db;
         let stale_after_ms = ctx.topology.monitors[monitor].thresholds.stale_after;
@@ -262,7 +305,8 @@ impl Observations {
             current.agent == state.agent
                 && watermark.is_some_and(|reported_until| {
                     reported_until >= first_due_at
-                        && clock - reported_until.as_millis() <= stale_after_ms.as_millis() - SLACK_MS / 2
+                        && clock - reported_until.as_millis()
+                            <= stale_after_ms.as_millis() - SLACK_MS / 2
                 })
         })
     }
@@ -290,9 +334,15 @@ impl Observations {
 
         let states = || down_regions.iter().map(|region| &self.states[monitor][*region]);
         let real_failures = states().filter(|state| state.has_real_failure).count();
-        let undetected_faulty = states().filter(|state| !state.has_real_failure && !trust.should_be_distrusted(ctx, state.agent)).count();
+        let undetected_faulty = states()
+            .filter(|state| {
+                !state.has_real_failure && !trust.should_be_distrusted(ctx, state.agent)
+            })
+            .count();
         if real_failures == 0 && quorum > 1 {
-            return Some(format!("though it hurt nowhere: {vote_count} regions fail by themselves"));
+            return Some(format!(
+                "though it hurt nowhere: {vote_count} regions fail by themselves"
+            ));
         }
         (real_failures + undetected_faulty < quorum).then(|| {
             format!("though it hurt in {real_failures} of {vote_count} regions, and the rest was known to fail by itself")
@@ -304,7 +354,11 @@ impl Observations {
     /// Returns 0 unless these are most of the agent's targets and the other regions see few
     /// failures. Monitors with a quorum of failing regions are excluded, whatever the cause: with a
     /// quorum of two, a faulty region and a region with a real failure look the same.
-    pub(super) fn count_isolated_failures(&self, ctx: &CheckContext<'_>, agent: AgentIndex) -> usize {
+    pub(super) fn count_isolated_failures(
+        &self,
+        ctx: &CheckContext<'_>,
+        agent: AgentIndex,
+    ) -> usize {
         let clock = ctx.control.clock(ctx.now);
         let region = ctx.topology.agents[agent].region;
         let mut compared = 0;
@@ -326,17 +380,21 @@ impl Observations {
             peer_failures += recent.filter(|state| state.failures > 0).count();
 
             let agent_state = &states[region];
-            let is_failing =
-                |state: &RegionState| state.failures > 0 && state.is_fresh(max_age_ms.as_millis(), clock);
-            let failing_regions = config.regions.iter().filter(|index| is_failing(&states[**index])).count();
+            let is_failing = |state: &RegionState| {
+                state.failures > 0 && state.is_fresh(max_age_ms.as_millis(), clock)
+            };
+            let failing_regions =
+                config.regions.iter().filter(|index| is_failing(&states[**index])).count();
             let assignment = ctx.control.db.assignments.get(&(monitor, region));
-            let is_assigned = assignment.is_some_and(|row| row.agent == agent) && agent_state.agent == agent;
+            let is_assigned =
+                assignment.is_some_and(|row| row.agent == agent) && agent_state.agent == agent;
             if !is_assigned || !config.regions.contains(&region) || peers.is_empty() {
                 continue;
             }
 
             compared += 1;
-            let witnesses: Vec<_> = peers.iter().filter(|other| other.is_witness_for(agent_state)).collect();
+            let witnesses: Vec<_> =
+                peers.iter().filter(|other| other.is_witness_for(agent_state)).collect();
             let failing = witnesses.iter().filter(|state| state.failures > 0).count();
             let is_quorum = config.quorum > 1 && failing_regions >= config.quorum;
             if is_failing(agent_state) && witnesses.len() > 2 * failing && !is_quorum {
@@ -350,7 +408,11 @@ impl Observations {
 }
 
 /// Returns `true` if the agent assigned to the monitor in `region` is distrusted.
-pub(super) fn is_distrusted(ctx: &CheckContext<'_>, monitor: MonitorIndex, region: RegionIndex) -> bool {
+pub(super) fn is_distrusted(
+    ctx: &CheckContext<'_>,
+    monitor: MonitorIndex,
+    region: RegionIndex,
+) -> bool {
     let db = &ctx.control.db;
     let assigned_agent = db.assignments.get(&(monitor, region)).map(|current| current.agent);
     assigned_agent.is_some_and(|agent| db.distrusted.get(&agent).is_some())

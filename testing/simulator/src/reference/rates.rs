@@ -5,7 +5,7 @@ use super::timeliness::TimelinessChecker;
 use super::{CheckContext, was_recently_changed};
 use crate::scenario::FaultKind;
 use crate::world::topology::MonitorIndex;
-use crate::world::truth::{FaultEffect, FailureLevel};
+use crate::world::truth::{FailureLevel, FaultEffect};
 use hyperverge_control_core::correlation::Verdict;
 
 /// Number of checks per region within which a failure rate of at least 20% must be detected.
@@ -25,14 +25,25 @@ fn reports_failure_rate(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
 
 /// Returns `true` if the monitor may have failed intermittently by `now`. This includes slow
 /// targets, whose response times may be close to the timeout.
-pub(super) fn may_have_failure_rate(ctx: &CheckContext<'_>, monitor: MonitorIndex, now: i64) -> bool {
+pub(super) fn may_have_failure_rate(
+    ctx: &CheckContext<'_>,
+    monitor: MonitorIndex,
+    now: i64,
+) -> bool {
     intermittent_faults(ctx, monitor).any(|effect| effect.from <= now)
 }
 
-fn intermittent_faults<'a>(ctx: &CheckContext<'a>, monitor: MonitorIndex) -> impl Iterator<Item = &'a FaultEffect> {
-    let is_intermittent =
-        |fault: &FaultEffect| fault.failure_rate < 1.0 || matches!(fault.kind, FaultKind::Flap | FaultKind::Slow);
-    ctx.truth.effects.iter().filter(move |fault| fault.monitors.contains(&monitor) && is_intermittent(fault))
+fn intermittent_faults<'a>(
+    ctx: &CheckContext<'a>,
+    monitor: MonitorIndex,
+) -> impl Iterator<Item = &'a FaultEffect> {
+    let is_intermittent = |fault: &FaultEffect| {
+        fault.failure_rate < 1.0 || matches!(fault.kind, FaultKind::Flap | FaultKind::Slow)
+    };
+    ctx.truth
+        .effects
+        .iter()
+        .filter(move |fault| fault.monitors.contains(&monitor) && is_intermittent(fault))
 }
 
 /// Returns `true` if any monitor has had too few checks since the last fault to clear a confirmed
@@ -48,7 +59,11 @@ pub(super) fn any_rate_may_persist(ctx: &CheckContext<'_>) -> bool {
 }
 
 /// Returns a violation if the monitor has a spurious failure rate, or is up despite a real one.
-pub(super) fn check_failure_rate(ctx: &CheckContext<'_>, timeliness: &TimelinessChecker, monitor: MonitorIndex) -> Option<String> {
+pub(super) fn check_failure_rate(
+    ctx: &CheckContext<'_>,
+    timeliness: &TimelinessChecker,
+    monitor: MonitorIndex,
+) -> Option<String> {
     let config = &ctx.topology.monitors[monitor];
     let state = ctx.control.db.monitor_states.get(&monitor)?;
     if reports_failure_rate(ctx, monitor) && !may_have_failure_rate(ctx, monitor, ctx.now) {
@@ -64,6 +79,8 @@ pub(super) fn check_failure_rate(ctx: &CheckContext<'_>, timeliness: &Timeliness
             && ctx.control.db.distrust_periods.iter().next().is_none()
     };
     let applies = config.changed_at.is_none() && !was_recently_changed(ctx, monitor);
-    (applies && state.verdict == Verdict::Up && intermittent_faults(ctx, monitor).any(must_be_detected))
-        .then(|| format!("{} is up, and a share of its checks fails", config.name()))
+    (applies
+        && state.verdict == Verdict::Up
+        && intermittent_faults(ctx, monitor).any(must_be_detected))
+    .then(|| format!("{} is up, and a share of its checks fails", config.name()))
 }

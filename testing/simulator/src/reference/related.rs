@@ -1,6 +1,6 @@
 //! Determines whether targets share a site or network, independently of the production code.
 
-use crate::world::topology::{Topology, MonitorIndex};
+use crate::world::topology::{MonitorIndex, Topology};
 use std::collections::BTreeSet;
 
 /// Number of unrelated failing targets needed to distinguish an agent fault from target faults.
@@ -10,7 +10,8 @@ pub(super) const MIN_UNRELATED_TARGETS: usize = 3;
 pub(super) fn count_unrelated(topology: &Topology, monitors: &[MonitorIndex]) -> usize {
     let target = |monitor: &MonitorIndex| &topology.monitors[*monitor].monitor;
     let sites: BTreeSet<String> = monitors.iter().map(|index| site(&target(index).host)).collect();
-    let networks: BTreeSet<&str> = monitors.iter().map(|index| network(&target(index).address)).collect();
+    let networks: BTreeSet<&str> =
+        monitors.iter().map(|index| network(&target(index).address)).collect();
     sites.len().min(networks.len())
 }
 

@@ -22,12 +22,17 @@ pub(super) struct ResultChecker {
 }
 
 impl ResultChecker {
-    pub(super) fn on_result_stored(&mut self, ctx: &CheckContext<'_>, result: &StoredResult) -> Option<String> {
+    pub(super) fn on_result_stored(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        result: &StoredResult,
+    ) -> Option<String> {
         if !result.has_timestamp {
             return None;
         }
         let (confirmation, index) = result.confirmation.unwrap_or_default();
-        let key = (result.monitor, result.region, result.revision, result.slot, confirmation, index);
+        let key =
+            (result.monitor, result.region, result.revision, result.slot, confirmation, index);
         let is_duplicate = !self.stored.insert(key);
         let name = ctx.topology.monitors[result.monitor].name();
         is_duplicate.then(|| format!("slot {} of {name} is counted twice", result.slot))

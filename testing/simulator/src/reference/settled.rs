@@ -8,7 +8,10 @@ use hyperverge_control_core::correlation::Verdict;
 const MAX_IN_FLIGHT_BATCHES: usize = 6;
 
 /// Returns a violation for everything that has not returned to a steady state.
-pub(super) fn check_settled(ctx: &CheckContext<'_>, unacked_batches: &[(AgentIndex, usize)]) -> Vec<String> {
+pub(super) fn check_settled(
+    ctx: &CheckContext<'_>,
+    unacked_batches: &[(AgentIndex, usize)],
+) -> Vec<String> {
     let mut violations = Vec::new();
     let db = &ctx.control.db;
     for (subject, id) in db.open_incidents.iter() {
@@ -32,7 +35,9 @@ pub(super) fn check_settled(ctx: &CheckContext<'_>, unacked_batches: &[(AgentInd
     for (agent, _) in db.distrusted.iter() {
         violations.push(format!("{} has not got its vote back", ctx.topology.agents[*agent].name));
     }
-    for (agent, batches) in unacked_batches.iter().filter(|(_, batches)| *batches > MAX_IN_FLIGHT_BATCHES) {
+    for (agent, batches) in
+        unacked_batches.iter().filter(|(_, batches)| *batches > MAX_IN_FLIGHT_BATCHES)
+    {
         let name = &ctx.topology.agents[*agent].name;
         violations.push(format!("{name} still holds {batches} batches that are not acknowledged"));
     }

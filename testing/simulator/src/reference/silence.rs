@@ -3,7 +3,7 @@
 
 use super::{CheckContext, min_voters_and_quorum};
 use crate::scenario::FaultKind;
-use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::TimeDelta;
 
@@ -46,16 +46,24 @@ impl MissingDataChecker {
     }
 
     /// Returns a violation if too few regions have reported recently for the monitor to be up.
-    pub(super) fn check_up_verdict(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+    pub(super) fn check_up_verdict(
+        &self,
+        ctx: &CheckContext<'_>,
+        monitor: MonitorIndex,
+    ) -> Option<String> {
         let config = &ctx.topology.monitors[monitor];
         let max_age = config.thresholds.stale_after + TimeDelta::from_millis(SLACK_MS);
         // Use the smaller age, because the control plane only has its own clock, which may have
         // been set back.
         let clock = ctx.control.clock(ctx.now);
-        let age = |(virtual_time, clock_time): (i64, i64)| (ctx.now - virtual_time).min(clock - clock_time);
-        let reported_recently =
-            |agent: AgentIndex| self.last_batch_at[agent].is_some_and(|times| age(times) <= max_age.as_millis());
-        let is_reporting = |region: &&usize| ctx.topology.agents_in(**region).any(reported_recently);
+        let age = |(virtual_time, clock_time): (i64, i64)| {
+            (ctx.now - virtual_time).min(clock - clock_time)
+        };
+        let reported_recently = |agent: AgentIndex| {
+            self.last_batch_at[agent].is_some_and(|times| age(times) <= max_age.as_millis())
+        };
+        let is_reporting =
+            |region: &&usize| ctx.topology.agents_in(**region).any(reported_recently);
         let reporting = config.regions.iter().filter(is_reporting).count();
 
         let (voters, quorum) = min_voters_and_quorum(ctx, monitor);
@@ -66,7 +74,11 @@ impl MissingDataChecker {
     }
 
     /// Returns a violation if a monitor stays up for too long without enough regions reporting.
-    pub(super) fn check_still_up(&mut self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+    pub(super) fn check_still_up(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        monitor: MonitorIndex,
+    ) -> Option<String> {
         let Some(violation) = self.check_up_verdict(ctx, monitor) else {
             self.up_without_data_since[monitor] = None;
             return None;
@@ -104,10 +116,12 @@ impl MissingDataChecker {
             if !is_offline {
                 self.region_checked[region] = false;
             } else if !std::mem::replace(&mut self.region_checked[region], true) {
-                let has_incident = ctx.control.db.open_incidents.get(&(SubjectKind::Region, region)).is_some();
+                let has_incident =
+                    ctx.control.db.open_incidents.get(&(SubjectKind::Region, region)).is_some();
                 self.detected_count += u64::from(has_incident);
                 let name = &ctx.topology.regions[region].name;
-                let violation = (!has_incident).then(|| format!("{name} is silent and has no incident"));
+                let violation =
+                    (!has_incident).then(|| format!("{name} is silent and has no incident"));
                 violations.extend(violation);
             }
         }

@@ -37,7 +37,8 @@ impl Fixture {
             )
         };
         let monitors: String = (0..4).map(monitor).collect();
-        let text = format!("regions = [\"a\", \"b\", \"c\"]\nduration = \"25m\"\n{monitors}{faults}");
+        let text =
+            format!("regions = [\"a\", \"b\", \"c\"]\nduration = \"25m\"\n{monitors}{faults}");
         let scenario = read(&text, "broken").unwrap();
         let topology = Topology::new(&scenario, 1);
 
@@ -70,7 +71,12 @@ impl Fixture {
     }
 
     fn emit(&mut self, note: &ControlEvent) {
-        let ctx = CheckContext { topology: &self.topology, truth: &self.truth, control: &self.control, now: self.now };
+        let ctx = CheckContext {
+            topology: &self.topology,
+            truth: &self.truth,
+            control: &self.control,
+            now: self.now,
+        };
         self.reference.handle_event(&ctx, note);
     }
 
@@ -97,7 +103,14 @@ impl Fixture {
         let from = std::mem::replace(&mut state.verdict, to);
         self.control.db.monitor_states.put(monitor, state);
         let evaluation = Box::new(evaluate(Vec::new(), Quorum::Majority));
-        self.emit(&ControlEvent::VerdictChanged { monitor, from, to, scope: None, since: 0, evaluation });
+        self.emit(&ControlEvent::VerdictChanged {
+            monitor,
+            from,
+            to,
+            scope: None,
+            since: 0,
+            evaluation,
+        });
     }
 
     fn emit_incident(&mut self, id: u64, subject: Subject, kind: EventKind, cause: &str) {
@@ -126,7 +139,13 @@ impl Fixture {
         if kind == EventKind::Opened {
             self.control.db.open_incidents.put(subject, id);
         }
-        self.emit(&ControlEvent::IncidentChanged { id, subject, kind, row: Box::new(row), reasons: Vec::new() });
+        self.emit(&ControlEvent::IncidentChanged {
+            id,
+            subject,
+            kind,
+            row: Box::new(row),
+            reasons: Vec::new(),
+        });
     }
 
     fn open_incident(&mut self, id: u64, monitor: usize) {
@@ -152,15 +171,24 @@ impl Fixture {
     fn advance_secs(&mut self, seconds: i64) {
         for _ in 0..seconds {
             self.now += 1_000;
-            let at =
-                CheckContext { topology: &self.topology, truth: &self.truth, control: &self.control, now: self.now };
+            let at = CheckContext {
+                topology: &self.topology,
+                truth: &self.truth,
+                control: &self.control,
+                now: self.now,
+            };
             self.reference.tick(&at);
         }
     }
 
     fn finish(&mut self) {
         self.now = 1_500_000;
-        let ctx = CheckContext { topology: &self.topology, truth: &self.truth, control: &self.control, now: self.now };
+        let ctx = CheckContext {
+            topology: &self.topology,
+            truth: &self.truth,
+            control: &self.control,
+            now: self.now,
+        };
         self.reference.finish(&ctx, &[]);
     }
 
@@ -168,7 +196,10 @@ impl Fixture {
     #[track_caller]
     fn assert_violation(&mut self, expected: &str) {
         let violations = std::mem::take(&mut self.reference.violations);
-        assert!(violations.iter().any(|message| message.contains(expected)), "{expected}: {violations:?}");
+        assert!(
+            violations.iter().any(|message| message.contains(expected)),
+            "{expected}: {violations:?}"
+        );
     }
 
     #[track_caller]
@@ -245,7 +276,8 @@ fn detects_faulty_agent_that_stays_trusted() {
 #[test]
 fn detects_quorum_that_relies_on_faulty_agent() {
     let fault = "kind = \"refuse\"\nat = \"190s\"\nfor = \"200s\"\nmonitors = [\"m0\"]";
-    let mut fixture = Fixture::new(&format!("{AGENT_DNS_FAULT}[[faults]]\n{fault}\nregions = [\"b\"]\n"));
+    let mut fixture =
+        Fixture::new(&format!("{AGENT_DNS_FAULT}[[faults]]\n{fault}\nregions = [\"b\"]\n"));
     fixture.record_check(0, 2, false);
     fixture.record_check(0, 1, true);
     for monitor in 1..4 {
@@ -293,7 +325,13 @@ fn detects_failing_target_not_marked_down() {
 #[test]
 fn detects_up_verdict_with_too_few_regions() {
     let mut fixture = Fixture::new("");
-    fixture.emit(&ControlEvent::BatchCommitted { agent: 0, lane: Lane::Live, number: 1, rejected: 0, outdated: 0 });
+    fixture.emit(&ControlEvent::BatchCommitted {
+        agent: 0,
+        lane: Lane::Live,
+        number: 1,
+        rejected: 0,
+        outdated: 0,
+    });
     fixture.set_verdict(0, Verdict::Up);
     fixture.assert_violation("m0 is up with 1 regions heard; 2 must be");
     fixture.advance_secs(6);
@@ -427,7 +465,10 @@ fn reports_late_or_missing_down_verdict() {
     // confirmation.
     run_with_skip(Some(SkipReason::Active)).assert_violation("was down 12000 ms later");
     let capped = run_with_skip(Some(SkipReason::HostLimit));
-    assert_eq!((capped.reference.coverage.fast_detections, capped.reference.coverage.slow_detections), (0, 1));
+    assert_eq!(
+        (capped.reference.coverage.fast_detections, capped.reference.coverage.slow_detections),
+        (0, 1)
+    );
     assert!(!capped.reference.violations.iter().any(|message| message.contains("ms later")));
 }
 
@@ -462,15 +503,38 @@ fn detects_lost_duplicate_and_rejected_results() {
     fixture.record_check(0, 0, false);
     fixture.assert_violation("slot 200 of m0 is counted twice");
 
-    fixture.emit(&ControlEvent::BatchCommitted { agent: 0, lane: Lane::Live, number: 1, rejected: 2, outdated: 0 });
+    fixture.emit(&ControlEvent::BatchCommitted {
+        agent: 0,
+        lane: Lane::Live,
+        number: 1,
+        rejected: 2,
+        outdated: 0,
+    });
     fixture.assert_violation("2 rows of batch 1 of a-1 are refused");
-    fixture.emit(&ControlEvent::BatchCommitted { agent: 1, lane: Lane::Live, number: 1, rejected: 2, outdated: 2 });
+    fixture.emit(&ControlEvent::BatchCommitted {
+        agent: 1,
+        lane: Lane::Live,
+        number: 1,
+        rejected: 2,
+        outdated: 2,
+    });
     fixture.emit(&ControlEvent::AgentOffline(0));
-    fixture.emit(&ControlEvent::BatchCommitted { agent: 0, lane: Lane::Live, number: 2, rejected: 2, outdated: 0 });
+    fixture.emit(&ControlEvent::BatchCommitted {
+        agent: 0,
+        lane: Lane::Live,
+        number: 2,
+        rejected: 2,
+        outdated: 0,
+    });
     fixture.assert_no_violations();
 
     let batch = ResultBatch { number: 3, ..ResultBatch::default() };
-    let ctx = CheckContext { topology: &fixture.topology, truth: &fixture.truth, control: &fixture.control, now: fixture.now };
+    let ctx = CheckContext {
+        topology: &fixture.topology,
+        truth: &fixture.truth,
+        control: &fixture.control,
+        now: fixture.now,
+    };
     fixture.reference.on_batch_acknowledged(&ctx, 0, Lane::Live, &batch);
     fixture.assert_violation("batch 3 of a-1 is acknowledged and not stored");
 }
@@ -485,9 +549,15 @@ fn rejected_write_is_reported_as_violation() {
 #[test]
 fn detects_history_off_by_more_than_two_intervals() {
     let mut fixture = Fixture::new(CONNECTION_REFUSED_FAULT);
-    (0..3)
-        .for_each(|region| fixture.control.db.first_check_at.put((0, region), Timestamp::from_millis(EPOCH_MS)));
-    let ctx = CheckContext { topology: &fixture.topology, truth: &fixture.truth, control: &fixture.control, now: 1_500_000 };
+    (0..3).for_each(|region| {
+        fixture.control.db.first_check_at.put((0, region), Timestamp::from_millis(EPOCH_MS))
+    });
+    let ctx = CheckContext {
+        topology: &fixture.topology,
+        truth: &fixture.truth,
+        control: &fixture.control,
+        now: 1_500_000,
+    };
     let violations_for = |from: i64, until: i64| {
         let changes = [(0, Verdict::Up), (from, Verdict::Down), (until, Verdict::Up)];
         let changes = changes.map(|(second, verdict)| (EPOCH_MS + second * 1_000, Some(verdict)));
@@ -502,8 +572,20 @@ fn detects_history_off_by_more_than_two_intervals() {
 
     assert_eq!(violations_for(200, 420), "");
     assert_eq!(violations_for(220, 400), "");
-    assert_eq!(violations_for(225, 400), "the history of m0 lacks an outage from 220000 to 225000 ms");
-    assert_eq!(violations_for(200, 390), "the history of m0 lacks an outage from 390000 to 399000 ms");
-    assert_eq!(violations_for(190, 400), "the history of m0 has a false outage from 190000 to 200000 ms");
-    assert_eq!(violations_for(200, 425), "the history of m0 has a false outage from 420000 to 425000 ms");
+    assert_eq!(
+        violations_for(225, 400),
+        "the history of m0 lacks an outage from 220000 to 225000 ms"
+    );
+    assert_eq!(
+        violations_for(200, 390),
+        "the history of m0 lacks an outage from 390000 to 399000 ms"
+    );
+    assert_eq!(
+        violations_for(190, 400),
+        "the history of m0 has a false outage from 190000 to 200000 ms"
+    );
+    assert_eq!(
+        violations_for(200, 425),
+        "the history of m0 has a false outage from 420000 to 425000 ms"
+    );
 }

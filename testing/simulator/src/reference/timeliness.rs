@@ -8,9 +8,9 @@
 use super::CheckContext;
 use super::notices::NoticeChecker;
 use super::related::{MIN_UNRELATED_TARGETS, count_unrelated};
-use crate::scenario::{FaultKind, Scenario, Component};
+use crate::scenario::{Component, FaultKind, Scenario};
 use crate::world::topology::{MonitorConfig, MonitorIndex};
-use crate::world::truth::{FaultEffect, FailureLevel};
+use crate::world::truth::{FailureLevel, FaultEffect};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::paging::MIN_GROUP_UPDATE_INTERVAL;
@@ -38,9 +38,9 @@ const RECOVERY_GRACE_MS: i64 = 300_000;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct CheckCoverage {
     #[serde(rename = "tightly")]
-pub fast_detections: u64,
+    pub fast_detections: u64,
     #[serde(rename = "slowly")]
-pub slow_detections: u64,
+    pub slow_detections: u64,
     pub skipped: u64,
     /// Number of checked faults that required a notification.
     #[serde(rename = "told")]
@@ -95,11 +95,16 @@ impl TimelinessChecker {
         let span = |fault: &crate::scenario::Fault| (fault.start_ms(), fault.end_ms());
         let infrastructure_faults = scenario.faults.iter().filter(is_infrastructure);
         Self {
-            has_time_to_settle: scenario.duration - scenario.last_disruption_at() >= scenario.settle_ms,
+            has_time_to_settle: scenario.duration - scenario.last_disruption_at()
+                >= scenario.settle_ms,
             duration: scenario.duration,
             transitions: BTreeMap::new(),
             skipped_confirmations: BTreeMap::new(),
-            control_plane_faults: infrastructure_faults.clone().filter(|fault| fault.kind.component() == Component::Control).map(span).collect(),
+            control_plane_faults: infrastructure_faults
+                .clone()
+                .filter(|fault| fault.kind.component() == Component::Control)
+                .map(span)
+                .collect(),
             infrastructure_faults: infrastructure_faults.map(span).collect(),
         }
     }
@@ -113,7 +118,12 @@ impl TimelinessChecker {
     }
 
     /// Records that a confirmation round was skipped.
-    pub(super) fn on_confirmation_skipped(&mut self, monitor: MonitorIndex, reason: SkipReason, now: i64) {
+    pub(super) fn on_confirmation_skipped(
+        &mut self,
+        monitor: MonitorIndex,
+        reason: SkipReason,
+        now: i64,
+    ) {
         let delays_detection = match reason {
             // Either another round covers the failure, or there is nothing to confirm.
             SkipReason::Active
@@ -129,24 +139,38 @@ impl TimelinessChecker {
 
     /// Returns `true` if an infrastructure fault may have effects between `from` and `until`.
     pub(super) fn overlaps_infrastructure_fault(&self, from: i64, until: i64) -> bool {
-        self.infrastructure_faults.iter().any(|(start, end)| *start < until && *end > from - RECOVERY_GRACE_MS)
+        self.infrastructure_faults
+            .iter()
+            .any(|(start, end)| *start < until && *end > from - RECOVERY_GRACE_MS)
     }
 
     /// Returns `true` if the control plane is unavailable, or recovered at most `grace_ms` ago.
     pub(super) fn is_control_plane_down(&self, now: i64, grace_ms: i64) -> bool {
-        self.control_plane_faults.iter().any(|(start, end)| (*start..=*end + grace_ms).contains(&now))
+        self.control_plane_faults
+            .iter()
+            .any(|(start, end)| (*start..=*end + grace_ms).contains(&now))
     }
 
     /// Returns `true` if a target fault is indistinguishable from an agent fault, because many
     /// unrelated targets fail in at most half of the monitor's regions.
-    pub(super) fn is_ambiguous(&self, ctx: &CheckContext<'_>, effect: &FaultEffect, monitor: MonitorIndex) -> bool {
+    pub(super) fn is_ambiguous(
+        &self,
+        ctx: &CheckContext<'_>,
+        effect: &FaultEffect,
+        monitor: MonitorIndex,
+    ) -> bool {
         let regions = &ctx.topology.monitors[monitor].regions;
         let affected = regions.iter().filter(|region| effect.regions.contains(region)).count();
-        2 * affected <= regions.len() && count_unrelated(ctx.topology, &effect.monitors) >= MIN_UNRELATED_TARGETS
+        2 * affected <= regions.len()
+            && count_unrelated(ctx.topology, &effect.monitors) >= MIN_UNRELATED_TARGETS
     }
 
     /// Checks the detection, notification and recovery of every isolated fault.
-    pub(super) fn check_faults(&self, ctx: &CheckContext<'_>, notices: &NoticeChecker) -> (CheckCoverage, Vec<String>) {
+    pub(super) fn check_faults(
+        &self,
+        ctx: &CheckContext<'_>,
+        notices: &NoticeChecker,
+    ) -> (CheckCoverage, Vec<String>) {
         let mut coverage = CheckCoverage::default();
         let mut violations = Vec::new();
         for effect in &ctx.truth.effects {
@@ -172,7 +196,8 @@ impl TimelinessChecker {
         coverage: &mut CheckCoverage,
     ) -> Vec<String> {
         let config = &ctx.topology.monitors[monitor];
-        let affected = config.regions.iter().filter(|region| effect.regions.contains(region)).count();
+        let affected =
+            config.regions.iter().filter(|region| effect.regions.contains(region)).count();
         if affected < config.quorum {
             return Vec::new();
         }
@@ -184,12 +209,14 @@ impl TimelinessChecker {
 
         let name = config.name();
         let transitions = self.transitions.get(&monitor).map(Vec::as_slice).unwrap_or_default();
-        let first_down = transitions.iter().find(|(time, to)| *time >= effect.from && *to == Verdict::Down);
+        let first_down =
+            transitions.iter().find(|(time, to)| *time >= effect.from && *to == Verdict::Down);
         let Some((detected_at, _)) = first_down else {
             return vec![format!("{name} hurt from {} ms and was never down", effect.from)];
         };
 
-        let skipped_at = self.skipped_confirmations.get(&monitor).map(Vec::as_slice).unwrap_or_default();
+        let skipped_at =
+            self.skipped_confirmations.get(&monitor).map(Vec::as_slice).unwrap_or_default();
         let confirmed = config.monitor.spec.policy.confirm
             && !skipped_at.iter().any(|time| (effect.from..=*detected_at).contains(time));
         let max_delay = if confirmed {
@@ -209,8 +236,10 @@ impl TimelinessChecker {
             ));
         }
 
-        let mut deadline =
-            detected_at + ctx.topology.group_wait_ms + MAX_NOTIFY_DELAY_MS + MAX_TRANSACTIONS * ctx.topology.max_transaction_ms;
+        let mut deadline = detected_at
+            + ctx.topology.group_wait_ms
+            + MAX_NOTIFY_DELAY_MS
+            + MAX_TRANSACTIONS * ctx.topology.max_transaction_ms;
         if notices.has_recent_outage_alert(deadline) {
             deadline += MIN_GROUP_UPDATE_INTERVAL.as_millis();
         } else if config.regions.len() == 1 {
@@ -219,8 +248,9 @@ impl TimelinessChecker {
         if effect.until >= deadline && !may_be_suppressed(ctx, monitor) {
             coverage.notified += 1;
             if !notices.was_announced_by(monitor, *detected_at, deadline) {
-                violations
-                    .push(format!("{name} was down at {detected_at} ms and nobody was told by {deadline} ms"));
+                violations.push(format!(
+                    "{name} was down at {detected_at} ms and nobody was told by {deadline} ms"
+                ));
             }
         }
         violations.extend(self.check_recovery(ctx, effect, monitor, transitions, coverage));
@@ -228,11 +258,17 @@ impl TimelinessChecker {
     }
 
     /// Returns `true` if the fault overlaps no other fault and lasts long enough to be detected.
-    fn is_isolated(&self, ctx: &CheckContext<'_>, effect: &FaultEffect, monitor: MonitorIndex) -> bool {
+    fn is_isolated(
+        &self,
+        ctx: &CheckContext<'_>,
+        effect: &FaultEffect,
+        monitor: MonitorIndex,
+    ) -> bool {
         let config = &ctx.topology.monitors[monitor];
         let max_delay = slow_detection_limit(config);
         let until = effect.from + max_delay;
-        let others = ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
+        let others =
+            ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
         let overlaps = others.filter(|other| other.monitors.contains(&monitor)).any(|other| {
             other.from < until
                 && other.until > effect.from - config.thresholds.stale_after.as_millis() - max_delay
@@ -256,25 +292,33 @@ impl TimelinessChecker {
         let config = &ctx.topology.monitors[monitor];
         let checks = i64::from(config.thresholds.recover_after);
         let deadline = effect.until + checks * config.interval + config.timeout + SLACK_MS;
-        let mut others = ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
-        let overlaps = others
-            .any(|other| other.monitors.contains(&monitor) && other.from < deadline && other.until > effect.from);
-        if overlaps || deadline > self.duration || self.overlaps_infrastructure_fault(effect.from, deadline) {
+        let mut others =
+            ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
+        let overlaps = others.any(|other| {
+            other.monitors.contains(&monitor) && other.from < deadline && other.until > effect.from
+        });
+        if overlaps
+            || deadline > self.duration
+            || self.overlaps_infrastructure_fault(effect.from, deadline)
+        {
             return None;
         }
 
         coverage.recovered += 1;
-        let last_verdict = transitions.iter().rfind(|(time, _)| *time <= deadline).map(|(_, verdict)| *verdict);
+        let last_verdict =
+            transitions.iter().rfind(|(time, _)| *time <= deadline).map(|(_, verdict)| *verdict);
         // `Unknown` is acceptable if another fault may have caused agents to lose their votes.
         let may_lack_votes = || {
-            let mut other_faults = ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
+            let mut other_faults =
+                ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
             other_faults.any(|other| {
                 other.from < deadline
                     && other.until > effect.from
                     && (!other.agents.is_empty() || self.is_ambiguous(ctx, other, monitor))
             })
         };
-        let recovered = last_verdict == Some(Verdict::Up) || (last_verdict == Some(Verdict::Unknown) && may_lack_votes());
+        let recovered = last_verdict == Some(Verdict::Up)
+            || (last_verdict == Some(Verdict::Unknown) && may_lack_votes());
         let is_late = !recovered;
         is_late.then(|| {
             let name = config.name();
@@ -303,7 +347,11 @@ pub(super) fn slow_detection_limit(config: &MonitorConfig) -> i64 {
 
 /// Returns the maximum detection time with confirmation checks: the wait for the first failing
 /// check, its duration, and `fail_after` further checks.
-fn fast_detection_limit(ctx: &CheckContext<'_>, monitor: MonitorIndex, effect: &FaultEffect) -> i64 {
+fn fast_detection_limit(
+    ctx: &CheckContext<'_>,
+    monitor: MonitorIndex,
+    effect: &FaultEffect,
+) -> i64 {
     let config = &ctx.topology.monitors[monitor];
     let checks = i64::from(config.thresholds.fail_after);
     let check_duration = match effect.kind {

@@ -6,7 +6,7 @@ use super::observed::{Observations, is_distrusted};
 use super::related::{MIN_UNRELATED_TARGETS, count_unrelated};
 use crate::control::database::{IncidentRow, Subject};
 use crate::scenario::{FaultKind, Scenario};
-use crate::world::topology::{AgentIndex, Topology, RegionIndex};
+use crate::world::topology::{AgentIndex, RegionIndex, Topology};
 use crate::world::truth::FaultEffect;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
@@ -52,7 +52,12 @@ impl TrustChecker {
 
     /// Checks that faulty agents are distrusted in time. The deadline is reset while the control
     /// plane is unavailable.
-    pub(super) fn tick(&mut self, ctx: &CheckContext<'_>, observations: &Observations, control_plane_down: bool) -> Vec<String> {
+    pub(super) fn tick(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        observations: &Observations,
+        control_plane_down: bool,
+    ) -> Vec<String> {
         let mut violations = Vec::new();
         if !self.has_false_failures {
             return violations;
@@ -62,9 +67,17 @@ impl TrustChecker {
             let distrusted = ctx.control.db.distrusted.get(&agent).is_some();
             let isolated_failures = observations.count_isolated_failures(ctx, agent);
             // An unreachable agent delivers no results that could expose its fault.
-            let is_unreachable = ctx.truth.active_agent_faults(agent, ctx.now).any(|effect| disrupts_reporting(effect.kind));
-            if control_plane_down || is_unreachable || isolated_failures < MIN_UNRELATED_TARGETS || distrusted {
-                self.detected_count += u64::from(distrusted && self.detectable_since[agent].is_some());
+            let is_unreachable = ctx
+                .truth
+                .active_agent_faults(agent, ctx.now)
+                .any(|effect| disrupts_reporting(effect.kind));
+            if control_plane_down
+                || is_unreachable
+                || isolated_failures < MIN_UNRELATED_TARGETS
+                || distrusted
+            {
+                self.detected_count +=
+                    u64::from(distrusted && self.detectable_since[agent].is_some());
                 self.detectable_since[agent] = None;
                 continue;
             }
@@ -124,7 +137,8 @@ impl TrustChecker {
         };
         let had_fault = |agent: &AgentIndex| {
             ctx.truth.agent_had_fault(*agent, from, ctx.now, matches_cause)
-                || (cause == "discredited" && resembles_agent_fault(ctx, ctx.topology.agents[*agent].region))
+                || (cause == "discredited"
+                    && resembles_agent_fault(ctx, ctx.topology.agents[*agent].region))
         };
         let wrongly_blamed = agents.iter().any(|agent| !had_fault(agent));
         wrongly_blamed.then(|| format!("{name} has an incident ({cause}), and had no such trouble"))
@@ -155,17 +169,21 @@ pub(super) fn disrupts_reporting(kind: FaultKind) -> bool {
 /// few other regions or fail only intermittently.
 fn resembles_agent_fault(ctx: &CheckContext<'_>, region: RegionIndex) -> bool {
     let from = ctx.now - LOOKBACK_MS;
-    let is_intermittent = |monitor: &usize| ctx.truth.fails_intermittently(*monitor, region, from, ctx.now);
+    let is_intermittent =
+        |monitor: &usize| ctx.truth.fails_intermittently(*monitor, region, from, ctx.now);
     let monitors = 0..ctx.topology.monitors.len();
     (from..=ctx.now).step_by(SAMPLE_INTERVAL_MS).any(|time| {
         let failing_locally = monitors.clone().filter(|monitor| {
             let fails = |region: usize| ctx.truth.fails_within(*monitor, region, time, time + 1);
             let config = &ctx.topology.monitors[*monitor];
             // Distrusted agents don't count as witnesses.
-            let is_witness = |other: &usize| *other != region && !is_distrusted(ctx, *monitor, *other);
+            let is_witness =
+                |other: &usize| *other != region && !is_distrusted(ctx, *monitor, *other);
             let others = config.regions.iter().copied().filter(is_witness);
-            let is_intermittent_in = |other| ctx.truth.fails_intermittently(*monitor, other, from, ctx.now);
-            let failing = others.clone().filter(|other| fails(*other) && !is_intermittent_in(*other));
+            let is_intermittent_in =
+                |other| ctx.truth.fails_intermittently(*monitor, other, from, ctx.now);
+            let failing =
+                others.clone().filter(|other| fails(*other) && !is_intermittent_in(*other));
             let failing = failing.count();
             fails(region) && (others.count() > 2 * failing || is_intermittent(monitor))
         });

@@ -5,12 +5,12 @@
 //! an outage and a late end lengthens it, so the two errors never add up.
 
 use super::CheckContext;
-use super::trust::{disrupts_reporting, causes_false_failures};
 use super::rates::may_have_failure_rate;
+use super::trust::{causes_false_failures, disrupts_reporting};
 use crate::control::{EPOCH_MS, history};
-use crate::scenario::{FaultKind, Component};
+use crate::scenario::{Component, FaultKind};
 use crate::world::topology::{MonitorConfig, MonitorIndex, RegionIndex};
-use crate::world::truth::{FaultEffect, FailureLevel};
+use crate::world::truth::{FailureLevel, FaultEffect};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
@@ -60,17 +60,24 @@ pub(super) fn compare(
 
     let regions = 0..ctx.topology.regions.len();
     let failures: Vec<_> = regions.map(|region| timeline.definite_failures(region)).collect();
-    let definitely_fails = |region: usize, now| failures[region].iter().any(|span| span.contains(&now));
-    let outages = ranges_where(ctx, |now| timeline.has_quorum(now, |region| definitely_fails(region, now)));
+    let definitely_fails =
+        |region: usize, now| failures[region].iter().any(|span| span.contains(&now));
+    let outages =
+        ranges_where(ctx, |now| timeline.has_quorum(now, |region| definitely_fails(region, now)));
 
     // With a failure rate, the monitor may be down between failures, and a short streak of failures
     // need not be an outage.
-    let had_rate = |now: i64| may_have_failure_rate(ctx, monitor, now + MAX_BACKDATE_INTERVALS * timeline.max_interval);
+    let had_rate = |now: i64| {
+        may_have_failure_rate(ctx, monitor, now + MAX_BACKDATE_INTERVALS * timeline.max_interval)
+    };
     let must_be_down = |now: i64| {
-        let is_long = |span: &Range<i64>| span.end - span.start > MAX_FAILURE_RATE_STREAK * timeline.max_interval;
+        let is_long = |span: &Range<i64>| {
+            span.end - span.start > MAX_FAILURE_RATE_STREAK * timeline.max_interval
+        };
         outages.iter().any(|span| span.contains(&now) && (!had_rate(now) || is_long(span)))
     };
-    let may_be_down = |now| had_rate(now) || timeline.has_quorum(now, |region| timeline.may_fail(region, now));
+    let may_be_down =
+        |now| had_rate(now) || timeline.has_quorum(now, |region| timeline.may_fail(region, now));
     let missed = ranges_where(ctx, |now| must_be_down(now) && !is_down(now));
     let spurious = ranges_where(ctx, |now| is_down(now) && !may_be_down(now));
 
@@ -111,11 +118,15 @@ impl<'a> MonitorTimeline<'a> {
     fn new(ctx: &'a CheckContext<'a>, monitor: MonitorIndex) -> Self {
         let revisions = ctx.control.db.monitor_revisions(monitor).map(|revision| {
             let spec = (!revision.deleted).then_some(&revision.spec);
-            (revision.created_at.as_millis() - EPOCH_MS, ctx.topology.monitor_with_spec(monitor, spec))
+            (
+                revision.created_at.as_millis() - EPOCH_MS,
+                ctx.topology.monitor_with_spec(monitor, spec),
+            )
         });
         let revisions: Vec<_> = revisions.collect();
         let max_interval = revisions.iter().map(|(_, config)| config.interval).max().unwrap_or(0);
-        let gaps = (0..ctx.topology.regions.len()).map(|region| data_gaps(ctx, monitor, region)).collect();
+        let gaps =
+            (0..ctx.topology.regions.len()).map(|region| data_gaps(ctx, monitor, region)).collect();
         Self { ctx, monitor, revisions, max_interval, gaps }
     }
 
@@ -139,7 +150,9 @@ impl<'a> MonitorTimeline<'a> {
     /// consecutive checks fail.
     fn definite_failures(&self, region: RegionIndex) -> Vec<Range<i64>> {
         let affects_region = |fault: &FaultEffect| {
-            fault.failure == FailureLevel::Down && fault.failure_rate >= 1.0 && fault.regions.contains(&region)
+            fault.failure == FailureLevel::Down
+                && fault.failure_rate >= 1.0
+                && fault.regions.contains(&region)
         };
         let failures = ranges_where(self.ctx, |now| {
             self.ctx.truth.active_monitor_faults(self.monitor, now).any(affects_region)
@@ -147,9 +160,11 @@ impl<'a> MonitorTimeline<'a> {
                 && !self.gaps[region].iter().any(|gap| gap.contains(&now))
         });
 
-        let fail_after = self.revisions.iter().map(|(_, config)| config.thresholds.fail_after).max();
+        let fail_after =
+            self.revisions.iter().map(|(_, config)| config.thresholds.fail_after).max();
         let min_duration = (i64::from(fail_after.unwrap_or(0)) + 1) * self.max_interval;
-        let long_failures = failures.into_iter().filter(|span| span.end - span.start >= min_duration);
+        let long_failures =
+            failures.into_iter().filter(|span| span.end - span.start >= min_duration);
         long_failures.map(|span| span.start + 2 * self.max_interval..span.end - STEP_MS).collect()
     }
 
@@ -160,7 +175,8 @@ impl<'a> MonitorTimeline<'a> {
             return false;
         };
         let fails_between = |from, until| {
-            let was_faulty = |agent| ctx.truth.agent_had_fault(agent, from, until, causes_false_failures);
+            let was_faulty =
+                |agent| ctx.truth.agent_had_fault(agent, from, until, causes_false_failures);
             ctx.truth.fails_within(monitor, region, from, until)
                 || ctx.topology.agents_in(region).any(was_faulty)
         };
@@ -183,7 +199,11 @@ impl<'a> MonitorTimeline<'a> {
 ///
 /// A disconnected agent delivers its results later, so it only causes a gap if its assignment
 /// changes in the meantime.
-fn data_gaps(ctx: &CheckContext<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i64>> {
+fn data_gaps(
+    ctx: &CheckContext<'_>,
+    monitor: MonitorIndex,
+    region: RegionIndex,
+) -> Vec<Range<i64>> {
     let is_in_region = |agent: &usize| ctx.topology.agents[*agent].region == region;
     let is_changed = ctx.topology.monitors[monitor].changed_at.is_some();
     let loses_results = |fault: &&FaultEffect| match fault.kind.component() {
@@ -191,21 +211,33 @@ fn data_gaps(ctx: &CheckContext<'_>, monitor: MonitorIndex, region: RegionIndex)
         Component::Control => is_changed,
         _ if !fault.agents.iter().any(is_in_region) => false,
         Component::Link => is_changed || ctx.topology.agents_in(region).count() > 1,
-        Component::Agent => disrupts_reporting(fault.kind) || fault.kind == FaultKind::AgentResolver,
+        Component::Agent => {
+            disrupts_reporting(fault.kind) || fault.kind == FaultKind::AgentResolver
+        }
     };
 
     // A restarted agent can't resume until the control plane gives it assignments and the time.
     let resume_time = |until: i64| {
-        let control_faults = ctx.truth.effects.iter().filter(|fault| fault.kind.component() == Component::Control);
-        control_faults.filter(|fault| fault.from <= until + GAP_MARGIN_MS).map(|fault| fault.until).fold(until, i64::max)
+        let control_faults =
+            ctx.truth.effects.iter().filter(|fault| fault.kind.component() == Component::Control);
+        control_faults
+            .filter(|fault| fault.from <= until + GAP_MARGIN_MS)
+            .map(|fault| fault.until)
+            .fold(until, i64::max)
     };
-    let end =
-        |fault: &FaultEffect| if fault.kind == FaultKind::AgentCrash { resume_time(fault.until) } else { fault.until };
-    let faults = ctx.truth.effects.iter().filter(loses_results).map(|fault| (fault.from, end(fault)));
+    let end = |fault: &FaultEffect| {
+        if fault.kind == FaultKind::AgentCrash { resume_time(fault.until) } else { fault.until }
+    };
+    let faults =
+        ctx.truth.effects.iter().filter(loses_results).map(|fault| (fault.from, end(fault)));
 
-    let periods = ctx.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_in_region(agent));
+    let periods =
+        ctx.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_in_region(agent));
     let distrust = periods.map(|((_, from), until)| {
         (from.as_millis() - EPOCH_MS, until.map_or(ctx.now, |time| time.as_millis() - EPOCH_MS))
     });
-    faults.chain(distrust).map(|(from, until)| from - GAP_MARGIN_MS..until + GAP_MARGIN_MS).collect()
+    faults
+        .chain(distrust)
+        .map(|(from, until)| from - GAP_MARGIN_MS..until + GAP_MARGIN_MS)
+        .collect()
 }

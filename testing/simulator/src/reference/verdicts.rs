@@ -1,11 +1,11 @@
 //! Checks that each verdict agrees with the received results at all times, and never gets stuck.
 
-use super::timeliness::{TimelinessChecker, MAX_TRANSACTIONS, slow_detection_limit};
 use super::observed::{MaxVoteAge, Observations};
 use super::silence::MissingDataChecker;
+use super::timeliness::{MAX_TRANSACTIONS, TimelinessChecker, slow_detection_limit};
 use super::{CheckContext, min_voters_and_quorum, rates, was_recently_changed};
 use crate::scenario::FaultKind;
-use crate::world::topology::{Topology, MonitorIndex};
+use crate::world::topology::{MonitorIndex, Topology};
 use crate::world::truth::FailureLevel;
 use hyperverge_control_core::correlation::Verdict;
 
@@ -33,7 +33,10 @@ pub(super) struct VerdictChecker {
 
 impl VerdictChecker {
     pub(super) fn new(topology: &Topology) -> Self {
-        Self { timers: vec![MismatchTimers::default(); topology.monitors.len()], comparison_count: 0 }
+        Self {
+            timers: vec![MismatchTimers::default(); topology.monitors.len()],
+            comparison_count: 0,
+        }
     }
 
     /// Checks every monitor's verdict. Stale verdicts are tolerated while the control plane is
@@ -41,7 +44,11 @@ impl VerdictChecker {
     pub(super) fn tick(
         &mut self,
         ctx: &CheckContext<'_>,
-        (observations, silence, timeliness): (&Observations, &mut MissingDataChecker, &TimelinessChecker),
+        (observations, silence, timeliness): (
+            &Observations,
+            &mut MissingDataChecker,
+            &TimelinessChecker,
+        ),
         control_plane_down: bool,
     ) -> Vec<String> {
         let mut violations = Vec::new();
@@ -62,7 +69,13 @@ impl VerdictChecker {
             if rates::has_failure_rate(ctx, monitor) {
                 self.timers[monitor] = MismatchTimers::default();
             }
-            violations.extend(self.check_against_votes(ctx, observations, monitor, state.verdict, control_plane_down));
+            violations.extend(self.check_against_votes(
+                ctx,
+                observations,
+                monitor,
+                state.verdict,
+                control_plane_down,
+            ));
             violations.extend(self.check_against_truth(ctx, timeliness, monitor, state.verdict));
             if state.verdict == Verdict::Up && !control_plane_down {
                 violations.extend(silence.check_still_up(ctx, monitor));
@@ -86,12 +99,19 @@ impl VerdictChecker {
         let lag = MAX_LAG_MS + MAX_TRANSACTIONS * ctx.topology.max_transaction_ms;
         let timers = &mut self.timers[monitor];
         let is_current = |region: &usize| observations.is_vote_current(ctx, monitor, *region);
-        let votes = || observations.current_down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(-STALENESS_MARGIN_MS));
-        let missed_quorum =
-            verdict != Verdict::Down && votes().iter().filter(|region| is_current(region)).count() >= quorum;
+        let votes = || {
+            observations.current_down_votes(
+                ctx,
+                monitor,
+                MaxVoteAge::PolicyPlus(-STALENESS_MARGIN_MS),
+            )
+        };
+        let missed_quorum = verdict != Verdict::Down
+            && votes().iter().filter(|region| is_current(region)).count() >= quorum;
         let is_false_outage = verdict == Verdict::Down
             && !control_plane_down
-            && observations.down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0)).len() < min_voters_and_quorum(ctx, monitor).1;
+            && observations.down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0)).len()
+                < min_voters_and_quorum(ctx, monitor).1;
 
         poll_timer(&mut timers.missed_quorum, missed_quorum, ctx.now, lag)
             .map(|()| {
@@ -116,7 +136,9 @@ impl VerdictChecker {
     ) -> Option<String> {
         let config = &ctx.topology.monitors[monitor];
         let hard_faults = ctx.truth.active_monitor_faults(monitor, ctx.now).filter(|effect| {
-            effect.failure == FailureLevel::Down && effect.failure_rate >= 1.0 && effect.kind != FaultKind::Flap
+            effect.failure == FailureLevel::Down
+                && effect.failure_rate >= 1.0
+                && effect.kind != FaultKind::Flap
         });
         let hard_faults: Vec<_> = hard_faults.collect();
 
@@ -125,24 +147,35 @@ impl VerdictChecker {
             let assignment = ctx.control.db.assignments.get(&(monitor, *region));
             assignment.is_some_and(|row| ctx.control.db.distrusted.get(&row.agent).is_none())
         };
-        let is_affected =
-            |region: &&usize| can_vote(region) && hard_faults.iter().any(|fault| fault.regions.contains(region));
+        let is_affected = |region: &&usize| {
+            can_vote(region) && hard_faults.iter().any(|fault| fault.regions.contains(region))
+        };
         let count = config.regions.iter().filter(is_affected).count();
 
-        let is_ambiguous = hard_faults.iter().any(|effect| timeliness.is_ambiguous(ctx, effect, monitor));
+        let is_ambiguous =
+            hard_faults.iter().any(|effect| timeliness.is_ambiguous(ctx, effect, monitor));
         let is_undetected = count >= config.quorum && verdict != Verdict::Down && !is_ambiguous;
         let since = &mut self.timers[monitor].undetected_outage;
         let started_at = since.unwrap_or(ctx.now);
-        let is_undetected = is_undetected && !timeliness.overlaps_infrastructure_fault(started_at, ctx.now);
+        let is_undetected =
+            is_undetected && !timeliness.overlaps_infrastructure_fault(started_at, ctx.now);
         poll_timer(since, is_undetected, ctx.now, slow_detection_limit(config)).map(|()| {
-            format!("{} hurts in {count} regions since {started_at} ms and is {verdict}", config.name())
+            format!(
+                "{} hurts in {count} regions since {started_at} ms and is {verdict}",
+                config.name()
+            )
         })
     }
 }
 
 /// Tracks in `since` how long `condition` has been true. Returns `Some` only in the second in which
 /// that duration reaches `timeout_ms`.
-pub(super) fn poll_timer(since: &mut Option<i64>, condition: bool, now: i64, timeout_ms: i64) -> Option<()> {
+pub(super) fn poll_timer(
+    since: &mut Option<i64>,
+    condition: bool,
+    now: i64,
+    timeout_ms: i64,
+) -> Option<()> {
     if !condition {
         *since = None;
         return None;

@@ -1,8 +1,8 @@
 //! Builds the report for a finished simulation.
 
 use super::{
-    ChangeRecord, EventRecord, GroupRecord, IncidentRecord, NotificationRecord, Report, SuppressionRecord, FaultRecord,
-    VerdictRecord, TrustRecord, detection, expected,
+    ChangeRecord, EventRecord, FaultRecord, GroupRecord, IncidentRecord, NotificationRecord,
+    Report, SuppressionRecord, TrustRecord, VerdictRecord, detection, expected,
 };
 use crate::control::EPOCH_MS;
 use crate::control::database::{IncidentId, IncidentRow, Subject};
@@ -30,7 +30,9 @@ pub fn build_report(world: &World) -> Report {
         suppressed: suppression_records(world),
         detections: detection::measure_all(world),
         counts: world.counts,
-        confirmations_requested: count_events(world, |event| matches!(event, ControlEvent::ConfirmationRequested { .. })),
+        confirmations_requested: count_events(world, |event| {
+            matches!(event, ControlEvent::ConfirmationRequested { .. })
+        }),
         confirmations_skipped: count_skipped_confirmations(world),
         trust_changes: trust_records(world),
         coverage: world.reference.coverage,
@@ -41,7 +43,8 @@ pub fn build_report(world: &World) -> Report {
     if let Some(expect) = &world.scenario.expect {
         report.expectations = expected::compare(expect, &report);
     }
-    report.ok = report.violations.is_empty() && report.expectations.iter().all(|expectation| expectation.met);
+    report.ok = report.violations.is_empty()
+        && report.expectations.iter().all(|expectation| expectation.met);
     report
 }
 
@@ -66,7 +69,11 @@ fn trust_records(world: &World) -> Vec<TrustRecord> {
             ControlEvent::AgentTrusted(agent) => (*agent, false),
             _ => return None,
         };
-        Some(TrustRecord { at_ms: entry.at, agent: world.topology.agents[agent].name.clone(), distrusted })
+        Some(TrustRecord {
+            at_ms: entry.at,
+            agent: world.topology.agents[agent].name.clone(),
+            distrusted,
+        })
     });
     records.collect()
 }
@@ -93,7 +100,11 @@ fn fault_records(world: &World) -> Vec<FaultRecord> {
         from_ms: effect.from,
         until_ms: effect.until,
         failure: (!effect.monitors.is_empty()).then(|| effect.failure.as_str()),
-        monitors: effect.monitors.iter().map(|index| topology.monitors[*index].name().to_owned()).collect(),
+        monitors: effect
+            .monitors
+            .iter()
+            .map(|index| topology.monitors[*index].name().to_owned())
+            .collect(),
         regions: effect.regions.iter().map(|index| topology.regions[*index].name.clone()).collect(),
         agents: effect.agents.iter().map(|index| topology.agents[*index].name.clone()).collect(),
     });
@@ -114,15 +125,17 @@ fn change_records(world: &World) -> Vec<ChangeRecord> {
 
 fn verdict_records(world: &World) -> Vec<VerdictRecord> {
     let records = world.event_log.iter().filter_map(|entry| match &entry.event {
-        ControlEvent::VerdictChanged { monitor, from, to, scope, since, evaluation } => Some(VerdictRecord {
-            at_ms: entry.at,
-            monitor: world.topology.monitors[*monitor].name().to_owned(),
-            from: from.to_string(),
-            to: to.to_string(),
-            scope: scope.map(|scope| scope.to_string()),
-            since_ms: since - EPOCH_MS,
-            vote: evaluation.describe_votes(),
-        }),
+        ControlEvent::VerdictChanged { monitor, from, to, scope, since, evaluation } => {
+            Some(VerdictRecord {
+                at_ms: entry.at,
+                monitor: world.topology.monitors[*monitor].name().to_owned(),
+                from: from.to_string(),
+                to: to.to_string(),
+                scope: scope.map(|scope| scope.to_string()),
+                since_ms: since - EPOCH_MS,
+                vote: evaluation.describe_votes(),
+            })
+        }
         _ => None,
     });
     records.collect()
@@ -131,9 +144,12 @@ fn verdict_records(world: &World) -> Vec<VerdictRecord> {
 fn incident_records(world: &World) -> Vec<IncidentRecord> {
     let mut records: BTreeMap<IncidentId, IncidentRecord> = BTreeMap::new();
     for entry in &world.event_log {
-        let ControlEvent::IncidentChanged { id, subject, kind, row, reasons } = &entry.event else { continue };
-        let incident =
-            records.entry(*id).or_insert_with(|| new_incident_record(world, *id, *subject, row, entry.at));
+        let ControlEvent::IncidentChanged { id, subject, kind, row, reasons } = &entry.event else {
+            continue;
+        };
+        let incident = records
+            .entry(*id)
+            .or_insert_with(|| new_incident_record(world, *id, *subject, row, entry.at));
         update_incident_record(incident, row);
         if *kind == EventKind::Resolved {
             incident.resolved_ms = Some(entry.at);
@@ -236,7 +252,11 @@ fn notification_records(world: &World) -> Vec<NotificationRecord> {
             incident: sent.incident,
             group: sent.group,
             subjects: sent.members.iter().filter_map(name).collect(),
-            channels: sent.channels.iter().map(|index| world.topology.channels[*index].clone()).collect(),
+            channels: sent
+                .channels
+                .iter()
+                .map(|index| world.topology.channels[*index].clone())
+                .collect(),
             summary: sent.summary.clone(),
             group_wait_ms: sent.group_wait_ms,
             opening_included: sent.opening_included,

@@ -4,7 +4,7 @@ use super::Detection;
 use crate::control::note::ControlEvent;
 use crate::world::World;
 use crate::world::topology::MonitorIndex;
-use crate::world::truth::{FaultEffect, FailureLevel};
+use crate::world::truth::{FailureLevel, FaultEffect};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::subject::SubjectKind;
@@ -64,8 +64,12 @@ fn measure_fault(
     effect: &FaultEffect,
     changes: &BTreeMap<MonitorIndex, Vec<(i64, Verdict)>>,
 ) -> Detection {
-    let detectable: Vec<MonitorIndex> =
-        effect.monitors.iter().copied().filter(|monitor| reaches_quorum(world, *monitor, effect)).collect();
+    let detectable: Vec<MonitorIndex> = effect
+        .monitors
+        .iter()
+        .copied()
+        .filter(|monitor| reaches_quorum(world, *monitor, effect))
+        .collect();
     let mut delays = Vec::new();
     let mut missed = Vec::new();
     for monitor in &detectable {
@@ -116,7 +120,11 @@ fn detection_time(changes: &[(i64, Verdict)], effect: &FaultEffect, until: i64) 
 
 /// Returns the number of opening alerts for the affected monitors, and the time and group wait of
 /// the first alert.
-fn count_alerts(world: &World, effect: &FaultEffect, monitors: &[MonitorIndex]) -> (usize, Option<(i64, i64)>) {
+fn count_alerts(
+    world: &World,
+    effect: &FaultEffect,
+    monitors: &[MonitorIndex],
+) -> (usize, Option<(i64, i64)>) {
     let mut count = 0;
     let mut first = None;
     for entry in &world.event_log {

@@ -5,8 +5,11 @@ use crate::scenario::{Expectations, to_millis};
 
 /// Checks each expectation that the scenario specifies.
 pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation> {
-    let count_notifications = |kind: &str| report.pages.iter().filter(|page| page.kind == kind).count();
-    let count_incidents = |kind: &str| report.incidents.iter().filter(|incident| incident.subject_kind == kind).count();
+    let count_notifications =
+        |kind: &str| report.pages.iter().filter(|page| page.kind == kind).count();
+    let count_incidents = |kind: &str| {
+        report.incidents.iter().filter(|incident| incident.subject_kind == kind).count()
+    };
     let actual_count = |name: &str| match name {
         "monitor_incidents" => count_incidents("monitor"),
         "agent_incidents" => count_incidents("agent"),
@@ -40,9 +43,11 @@ pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation
 fn check_detection_time(limit_ms: i64, report: &Report) -> Expectation {
     let detectable = report.detections.iter().filter(|fault| fault.detectable > 0);
     let missed: usize = detectable.clone().map(|fault| fault.detectable - fault.detected).sum();
-    let max_delay = detectable.filter_map(|fault| fault.verdict_delay_ms).map(|[_, _, max]| max).max();
+    let max_delay =
+        detectable.filter_map(|fault| fault.verdict_delay_ms).map(|[_, _, max]| max).max();
     let met = missed == 0 && max_delay.is_some_and(|delay| delay <= limit_ms);
-    let max_delay = max_delay.map_or("nothing".to_owned(), |max_delay| format!("{max_delay} ms at the latest"));
+    let max_delay =
+        max_delay.map_or("nothing".to_owned(), |max_delay| format!("{max_delay} ms at the latest"));
     Expectation {
         name: "detected_within".to_owned(),
         expected: format!("{limit_ms} ms"),

@@ -24,7 +24,7 @@ pub struct Report {
     /// Whether all invariants held and all expectations were met.
     pub ok: bool,
     #[serde(rename = "truth")]
-pub faults: Vec<FaultRecord>,
+    pub faults: Vec<FaultRecord>,
     pub changes: Vec<ChangeRecord>,
     pub verdicts: Vec<VerdictRecord>,
     pub incidents: Vec<IncidentRecord>,
@@ -41,9 +41,9 @@ pub faults: Vec<FaultRecord>,
     #[serde(rename = "bursts_kept")]
     pub confirmations_skipped: BTreeMap<&'static str, u64>,
     #[serde(rename = "votes_lost")]
-pub trust_changes: Vec<TrustRecord>,
+    pub trust_changes: Vec<TrustRecord>,
     #[serde(rename = "judged")]
-pub coverage: CheckCoverage,
+    pub coverage: CheckCoverage,
     pub violations: Vec<String>,
     pub expectations: Vec<Expectation>,
 }
@@ -73,7 +73,7 @@ pub struct ChangeRecord {
     pub monitor: String,
     /// One of `edited`, `paused`, `resumed` or `deleted`.
     #[serde(rename = "what")]
-pub action: &'static str,
+    pub action: &'static str,
 }
 
 /// A change in a monitor's verdict.
@@ -135,7 +135,7 @@ pub struct GroupRecord {
     pub cause: String,
     /// Whether the group is only sent to routes that explicitly match below-quorum incidents.
     #[serde(rename = "quiet")]
-pub is_low_priority: bool,
+    pub is_low_priority: bool,
     pub opened_ms: i64,
     pub resolved_ms: Option<i64>,
     pub members: Vec<u64>,
@@ -159,7 +159,7 @@ pub struct NotificationRecord {
     /// Whether the incident is below quorum or about HyperVerge itself. Only routes that explicitly
     /// match such incidents are notified.
     #[serde(rename = "quiet")]
-pub is_low_priority: bool,
+    pub is_low_priority: bool,
 }
 
 /// A notification that was suppressed.
@@ -177,7 +177,7 @@ pub struct TrustRecord {
     pub at_ms: i64,
     pub agent: String,
     #[serde(rename = "lost")]
-pub distrusted: bool,
+    pub distrusted: bool,
 }
 
 /// Detection statistics for one fault.
@@ -192,7 +192,7 @@ pub struct Detection {
     pub until_ms: i64,
     /// Number of monitors that fail in a quorum of regions.
     #[serde(rename = "reach_quorum")]
-pub detectable: usize,
+    pub detectable: usize,
     /// Number of detectable failures that were actually detected.
     pub detected: usize,
     pub missed: Vec<String>,
@@ -209,10 +209,10 @@ pub detectable: usize,
 #[derive(Debug, Clone, Serialize)]
 pub struct Expectation {
     #[serde(rename = "what")]
-pub name: String,
+    pub name: String,
     #[serde(rename = "wanted")]
-pub expected: String,
+    pub expected: String,
     #[serde(rename = "found")]
-pub actual: String,
+    pub actual: String,
     pub met: bool,
 }

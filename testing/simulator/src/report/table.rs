@@ -27,12 +27,19 @@ fn write_report(text: &mut String, report: &Report) -> std::fmt::Result {
     }
     for detection in &report.detections {
         let delays = detection.verdict_delay_ms.map_or("-".to_owned(), |[min, median, max]| {
-            format!("{} / {} / {}", format_duration(min), format_duration(median), format_duration(max))
+            format!(
+                "{} / {} / {}",
+                format_duration(min),
+                format_duration(median),
+                format_duration(max)
+            )
         });
         let alert_delay = detection
             .page_delay_ms
             .zip(detection.group_wait_ms)
-            .map_or("-".to_owned(), |(delay, wait)| format!("{} + {}", format_duration(delay), format_duration(wait)));
+            .map_or("-".to_owned(), |(delay, wait)| {
+                format!("{} + {}", format_duration(delay), format_duration(wait))
+            });
         let detected = format!("{}/{}", detection.detected, detection.detectable);
         writeln!(
             text,
@@ -57,7 +64,11 @@ fn write_report(text: &mut String, report: &Report) -> std::fmt::Result {
 
     for expectation in &report.expectations {
         let status = if expectation.met { "as expected" } else { "NOT AS EXPECTED" };
-        writeln!(text, "{status}: {} {} (wanted {})", expectation.name, expectation.actual, expectation.expected)?;
+        writeln!(
+            text,
+            "{status}: {} {} (wanted {})",
+            expectation.name, expectation.actual, expectation.expected
+        )?;
     }
     for violation in &report.violations {
         writeln!(text, "BROKEN: {violation}")?;
@@ -68,7 +79,9 @@ fn write_report(text: &mut String, report: &Report) -> std::fmt::Result {
 fn timeline(report: &Report) -> Vec<(i64, &'static str, String)> {
     let mut lines = Vec::new();
     for fault in &report.faults {
-        let affected = [&fault.monitors, &fault.regions, &fault.agents].map(|names| format_names(names)).join(" ");
+        let affected = [&fault.monitors, &fault.regions, &fault.agents]
+            .map(|names| format_names(names))
+            .join(" ");
         lines.push((fault.from_ms, "fault", format!("{} {affected}", fault.kind)));
         lines.push((fault.until_ms, "fault", format!("{} over", fault.kind)));
     }
@@ -77,7 +90,10 @@ fn timeline(report: &Report) -> Vec<(i64, &'static str, String)> {
     }
     for verdict in &report.verdicts {
         let scope = verdict.scope.as_ref().map(|scope| format!(" ({scope})")).unwrap_or_default();
-        let line = format!("{}: {} to {}{scope}; {}", verdict.monitor, verdict.from, verdict.to, verdict.vote);
+        let line = format!(
+            "{}: {} to {}{scope}; {}",
+            verdict.monitor, verdict.from, verdict.to, verdict.vote
+        );
         lines.push((verdict.at_ms, "verdict", line));
     }
 

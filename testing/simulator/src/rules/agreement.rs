@@ -56,7 +56,11 @@ impl ProbeAgreement {
 
     fn is_connected(&self, fleet: &Fleet<'_>, region: RegionIndex, now: i64) -> bool {
         let last_seen = |agent: AgentIndex| self.last_seen_at.get(&agent).copied();
-        fleet.topology.agents_in(region).filter_map(last_seen).any(|at| now - at < CONNECTION_TIMEOUT_MS)
+        fleet
+            .topology
+            .agents_in(region)
+            .filter_map(last_seen)
+            .any(|at| now - at < CONNECTION_TIMEOUT_MS)
     }
 
     /// Returns whether the probes consider the monitor down, or `None` if they don't agree.
@@ -80,7 +84,8 @@ impl ProbeAgreement {
 
         let required = if self.use_quorum { config.quorum } else { connected.len() };
         let count_votes = |is_down: bool| {
-            let vote = |region: &&RegionIndex| self.last_check_failed.get(&(result.monitor, **region));
+            let vote =
+                |region: &&RegionIndex| self.last_check_failed.get(&(result.monitor, **region));
             connected.iter().filter(|region| vote(region) == Some(&is_down)).count()
         };
         let down = count_votes(true);

@@ -59,7 +59,9 @@ impl Rule for ConsecutiveFailures {
         now: i64,
         alerts: &mut Vec<RuleAlert>,
     ) {
-        let Some(is_failure) = ResultFilter::FirstRegion.is_failure(result, fleet, now) else { return };
+        let Some(is_failure) = ResultFilter::FirstRegion.is_failure(result, fleet, now) else {
+            return;
+        };
         let streak = self.streaks.entry(result.monitor).or_default();
         if is_failure {
             (streak.failures, streak.successes) = (streak.failures + 1, 0);

@@ -37,7 +37,9 @@ impl Rule for HalfOfRegions {
         self.last_check_failed.insert((monitor, result.region), is_failure);
 
         let regions = &fleet.topology.monitors[monitor].regions;
-        let agrees = |region: &&RegionIndex| self.last_check_failed.get(&(monitor, **region)) == Some(&is_failure);
+        let agrees = |region: &&RegionIndex| {
+            self.last_check_failed.get(&(monitor, **region)) == Some(&is_failure)
+        };
         let agreeing = regions.iter().filter(agrees).count();
         if agreeing * 2 < regions.len() {
             return;

@@ -13,14 +13,14 @@
 
 mod agreement;
 mod alertmanager;
-mod half_of_regions;
 mod consecutive_failures;
+mod half_of_regions;
 mod prometheus;
 mod reporting;
 
 pub use agreement::ProbeAgreement;
-pub use half_of_regions::HalfOfRegions;
 pub use consecutive_failures::ConsecutiveFailures;
+pub use half_of_regions::HalfOfRegions;
 pub use prometheus::Prometheus;
 pub use reporting::ReportingMajority;
 
@@ -44,8 +44,13 @@ pub enum ResultFilter {
 impl ResultFilter {
     /// Returns whether the check failed, or `None` if the rule ignores the result.
     pub fn is_failure(self, result: &StoredResult, fleet: &Fleet<'_>, now: i64) -> Option<bool> {
-        let is_first_region = || fleet.topology.monitors[result.monitor].regions.first() == Some(&result.region);
-        if self == Self::AllRegions || is_first_region() { counts_as_failure(result, now) } else { None }
+        let is_first_region =
+            || fleet.topology.monitors[result.monitor].regions.first() == Some(&result.region);
+        if self == Self::AllRegions || is_first_region() {
+            counts_as_failure(result, now)
+        } else {
+            None
+        }
     }
 }
 

@@ -68,13 +68,20 @@ impl Rule for Prometheus {
 
         let Some(flush) = self.group.update(self.firing.clone(), now) else { return };
         if flush.resolved {
-            alerts.push(RuleAlert { kind: NoticeKind::Resolved, monitors: Vec::new(), group_wait_ms: 0 });
+            alerts.push(RuleAlert {
+                kind: NoticeKind::Resolved,
+                monitors: Vec::new(),
+                group_wait_ms: 0,
+            });
         }
 
         // The failure was detected when the first alert fired, so the time since then counts as
         // group wait.
-        let Some(first_fired_at) = flush.new_alerts.iter().map(|(_, since)| *since).min() else { return };
-        let monitors: BTreeSet<_> = flush.new_alerts.iter().map(|((monitor, _), _)| *monitor).collect();
+        let Some(first_fired_at) = flush.new_alerts.iter().map(|(_, since)| *since).min() else {
+            return;
+        };
+        let monitors: BTreeSet<_> =
+            flush.new_alerts.iter().map(|((monitor, _), _)| *monitor).collect();
         alerts.push(RuleAlert {
             kind: NoticeKind::Opened,
             monitors: monitors.into_iter().collect(),

@@ -15,7 +15,7 @@
 use super::{counts_as_failure, immediate_alert};
 use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RuleAlert};
-use crate::world::topology::{Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{MonitorIndex, RegionIndex, Topology};
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,7 +52,13 @@ impl RegionState {
 }
 
 impl ReportingMajority {
-    fn evaluate(&mut self, topology: &Topology, monitor: MonitorIndex, now: i64, alerts: &mut Vec<RuleAlert>) {
+    fn evaluate(
+        &mut self,
+        topology: &Topology,
+        monitor: MonitorIndex,
+        now: i64,
+        alerts: &mut Vec<RuleAlert>,
+    ) {
         let window = WINDOW_MS.max(3 * topology.monitors[monitor].interval);
         let reports: Vec<(RegionIndex, RegionState)> = self
             .regions
@@ -61,7 +67,8 @@ impl ReportingMajority {
             .map(|((_, index), region)| (*index, *region))
             .collect();
         let quorum = (reports.len() / 2 + 1).min(reports.len()).max(1);
-        let is_failing = |(_, region): &&(RegionIndex, RegionState)| region.failures >= REQUIRED_CONFIRMATIONS;
+        let is_failing =
+            |(_, region): &&(RegionIndex, RegionState)| region.failures >= REQUIRED_CONFIRMATIONS;
         let failing: BTreeSet<RegionIndex> =
             reports.iter().filter(is_failing).map(|(index, _)| *index).collect();
 
@@ -78,7 +85,8 @@ impl ReportingMajority {
 
         let down_count = reports.iter().filter(|(_, region)| region.is_down == Some(true)).count();
         let is_up = |region: &RegionState| region.is_down == Some(false);
-        let mut outage_reports = reports.iter().filter(|(index, _)| incident_regions.contains(index)).peekable();
+        let mut outage_reports =
+            reports.iter().filter(|(index, _)| incident_regions.contains(index)).peekable();
         let has_recovered = match outage_reports.peek() {
             Some(_) => outage_reports.any(|(_, region)| is_up(region)),
             None => !reports.is_empty() && reports.iter().all(|(_, region)| is_up(region)),

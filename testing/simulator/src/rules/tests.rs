@@ -4,7 +4,7 @@ use super::*;
 use crate::random::Random;
 use crate::rule::{Fleet, Rule, RuleAlert};
 use crate::scenario::read;
-use crate::world::topology::{Topology, RegionIndex};
+use crate::world::topology::{RegionIndex, Topology};
 use NoticeKind::{Opened, Resolved};
 
 /// Returns five regions with one agent each, and a monitor with a 30-second interval.
@@ -27,7 +27,8 @@ struct Fixture<R> {
 
 impl<R: Rule> Fixture<R> {
     fn new(rule: R) -> Self {
-        let mut fixture = Self { rule, topology: test_topology(), connected: vec![true; 5], now: 1_000_000 };
+        let mut fixture =
+            Self { rule, topology: test_topology(), connected: vec![true; 5], now: 1_000_000 };
         assert_eq!(fixture.advance_secs(1), []);
         fixture
     }
@@ -89,7 +90,8 @@ fn uptime_kuma_alerts_on_first_failure_in_first_region() {
 fn gatus_alerts_after_three_failures_and_resolves_after_two_successes() {
     let mut fixture = Fixture::new(ConsecutiveFailures::gatus());
     let outcomes = [true, true, false, true, true, true, false, false];
-    let alerts: Vec<_> = outcomes.into_iter().map(|is_failure| fixture.record_check(0, is_failure)).collect();
+    let alerts: Vec<_> =
+        outcomes.into_iter().map(|is_failure| fixture.record_check(0, is_failure)).collect();
     assert_eq!(alerts[..5], vec![Vec::new(); 5]);
     assert_eq!(alerts[5..], [vec![Opened], vec![], vec![Resolved]]);
 }
@@ -135,7 +137,11 @@ fn uptimepage_excludes_silent_regions_from_majority() {
     let mut fixture = Fixture::new(ReportingMajority::default());
     fixture.record_in_all_regions(false);
     fixture.record_in_all_regions(false);
-    assert_eq!([fixture.record_check(0, true), fixture.record_check(0, true)].concat(), [], "one of five");
+    assert_eq!(
+        [fixture.record_check(0, true), fixture.record_check(0, true)].concat(),
+        [],
+        "one of five"
+    );
     fixture.now += 299_000;
     fixture.record_check(1, false);
     assert_eq!(fixture.record_check(0, true), [], "one of two");

@@ -73,24 +73,31 @@ pub(super) fn resolve(
             };
             let Some(spec) = current.as_mut().filter(is_selected) else { continue };
             let next = if entry.delete {
-None
-} else {
-match apply_overrides(spec, &entry.set) {
+                None
+            } else {
+                match apply_overrides(spec, &entry.set) {
                     Ok(next) if next == *spec => continue,
                     Ok(next) => Some(next),
                     Err(spec_errors) => {
                         let set_path = format!("{path}.set");
-                        spec_errors.into_iter().for_each(|error| errors.add(with_path_prefix(&set_path, error)));
+                        spec_errors
+                            .into_iter()
+                            .for_each(|error| errors.add(with_path_prefix(&set_path, error)));
                         break;
                     }
                 }
-};
+            };
             if changes.len() == MAX_MONITORS {
                 let rule = format!("must change at most {MAX_MONITORS} monitors in all");
                 errors.add(FieldProblem::new("changes", rule));
                 return Err(errors.into_vec());
             }
-            changes.push(Change { at: to_millis(entry.at), monitor, spec: next.clone(), entry_index: index });
+            changes.push(Change {
+                at: to_millis(entry.at),
+                monitor,
+                spec: next.clone(),
+                entry_index: index,
+            });
             *current = next;
         }
 
@@ -128,7 +135,10 @@ fn check_parents(specs: &[Option<MonitorSpec>], path: &str, errors: &mut Validat
     }
 }
 
-fn apply_overrides(spec: &MonitorSpec, overrides: &Map<String, Value>) -> Result<MonitorSpec, Vec<FieldProblem>> {
+fn apply_overrides(
+    spec: &MonitorSpec,
+    overrides: &Map<String, Value>,
+) -> Result<MonitorSpec, Vec<FieldProblem>> {
     let value = serde_json::to_value(spec).ok();
     let Some(Value::Object(mut fields)) = value else { return Ok(spec.clone()) };
     fields.extend(overrides.iter().map(|(name, value)| (name.clone(), value.clone())));

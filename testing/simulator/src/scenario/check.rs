@@ -3,7 +3,9 @@
 
 use super::problems::ValidationErrors;
 use super::{ExpectedCount, Scenario, faults, to_millis};
-use crate::limits::{MAX_AGENTS_PER_REGION, MAX_CHANNELS, MAX_DURATION_MS, MAX_FAULTS, MAX_REGIONS, MAX_REPLICAS};
+use crate::limits::{
+    MAX_AGENTS_PER_REGION, MAX_CHANNELS, MAX_DURATION_MS, MAX_FAULTS, MAX_REGIONS, MAX_REPLICAS,
+};
 use crate::world::topology::build_suppression;
 use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
@@ -41,7 +43,11 @@ fn check_top_level(scenario: &Scenario, errors: &mut ValidationErrors) {
         format!("must be at most {MAX_REGIONS}"),
     );
     errors.ensure(!scenario.monitors.is_empty(), "monitors", "must hold at least one");
-    errors.ensure(scenario.faults.len() <= MAX_FAULTS, "faults", format!("must be at most {MAX_FAULTS}"));
+    errors.ensure(
+        scenario.faults.len() <= MAX_FAULTS,
+        "faults",
+        format!("must be at most {MAX_FAULTS}"),
+    );
 
     let valid_channel_count = (1..=MAX_CHANNELS).contains(&scenario.channels.len());
     errors.ensure(valid_channel_count, "channels", format!("must be from 1 to {MAX_CHANNELS}"));
@@ -55,7 +61,8 @@ fn check_top_level(scenario: &Scenario, errors: &mut ValidationErrors) {
 fn check_control(scenario: &Scenario, errors: &mut ValidationErrors) {
     let valid_replicas = (1..=MAX_REPLICAS).contains(&scenario.control.replicas);
     errors.ensure(valid_replicas, "control.replicas", format!("must be from 1 to {MAX_REPLICAS}"));
-    let valid_transaction = (1..=10_000).contains(&to_millis(scenario.control.max_transaction_time));
+    let valid_transaction =
+        (1..=10_000).contains(&to_millis(scenario.control.max_transaction_time));
     errors.ensure(valid_transaction, "control.transaction", "must be from 1ms to 10s");
     let valid_wait = to_millis(scenario.control.group_wait) <= 3_600_000;
     errors.ensure(valid_wait, "control.group_wait", "must be at most 1h");
@@ -68,7 +75,11 @@ fn check_regions(scenario: &Scenario, errors: &mut ValidationErrors) {
         errors.ensure(is_slug(&region.name), format!("{path}.name"), SLUG_RULE);
         errors.ensure(seen.insert(&region.name), format!("{path}.name"), "must be given once");
         let valid_agent_count = (1..=MAX_AGENTS_PER_REGION).contains(&region.agents);
-        errors.ensure(valid_agent_count, format!("{path}.agents"), format!("must be from 1 to {MAX_AGENTS_PER_REGION}"));
+        errors.ensure(
+            valid_agent_count,
+            format!("{path}.agents"),
+            format!("must be from 1 to {MAX_AGENTS_PER_REGION}"),
+        );
         let valid_loss = (0.0..1.0).contains(&region.loss);
         errors.ensure(valid_loss, format!("{path}.loss"), "must be from 0 to below 1");
         errors.ensure(
@@ -125,7 +136,8 @@ impl<'a> KnownNames<'a> {
         let parents = spec.depends_on.iter();
         errors.ensure_known(parents, &self.monitors, &format!("{path}.depends_on"));
 
-        let region_count = if spec.runs_in_all_regions() { self.regions.len() } else { spec.regions.len() };
+        let region_count =
+            if spec.runs_in_all_regions() { self.regions.len() } else { spec.regions.len() };
         let valid_quorum = match spec.policy.quorum {
             Quorum::Count(count) => count as usize <= region_count,
             _ => true,

@@ -16,15 +16,15 @@ pub enum FaultKind {
     Reset,
     /// The target returns HTTP 500.
     #[serde(rename = "status")]
-ServerError,
+    ServerError,
     /// Every response is delayed by `latency`.
     Slow,
     /// The target's certificate has expired. Only affects monitors that use TLS.
     #[serde(rename = "certificate")]
-ExpiredCertificate,
+    ExpiredCertificate,
     /// The target's DNS name no longer exists.
     #[serde(rename = "name")]
-NxDomain,
+    NxDomain,
     /// The target alternates between refusing connections for `down` and being healthy for `up`.
     Flap,
     /// The agents' DNS resolvers return SERVFAIL for every name.
@@ -68,7 +68,9 @@ impl FaultKind {
     /// Returns the part of the system that this fault affects.
     pub fn component(self) -> Component {
         match self {
-            Self::Refuse | Self::Hang | Self::Reset | Self::ServerError | Self::Slow => Component::Target,
+            Self::Refuse | Self::Hang | Self::Reset | Self::ServerError | Self::Slow => {
+                Component::Target
+            }
             Self::ExpiredCertificate | Self::NxDomain | Self::Flap => Component::Target,
             Self::AgentDns | Self::AgentResolver | Self::AgentEgress => Component::Agent,
             Self::AgentCrash | Self::AgentSuspend | Self::AgentClock => Component::Agent,
@@ -124,7 +126,7 @@ pub struct Fault {
     /// Fraction of requests affected. Must be greater than 0 and at most 1.
     #[serde(default = "default_failure_rate", skip_serializing_if = "is_default_failure_rate")]
     #[serde(rename = "share")]
-pub failure_rate: f64,
+    pub failure_rate: f64,
     /// Extra response time, for `slow` faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency: Option<Span>,
@@ -143,7 +145,7 @@ pub failure_rate: f64,
     /// The offset for clock faults, such as `30s` or `-30s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "by")]
-pub clock_offset: Option<String>,
+    pub clock_offset: Option<String>,
     /// One-based number of the affected replica, or `None` for all replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replica: Option<u32>,

@@ -2,7 +2,7 @@
 //! range.
 
 use super::problems::ValidationErrors;
-use super::{Fault, FaultKind, Scenario, Component, to_millis};
+use super::{Component, Fault, FaultKind, Scenario, to_millis};
 use crate::limits::MAX_DURATION_MS;
 use hyperverge_protocol::duration::Span;
 use std::collections::BTreeSet;
@@ -35,7 +35,10 @@ fn check_keys(fault: &Fault, path: &str, errors: &mut ValidationErrors) {
         let is_tolerated = key == "replica" && fault.kind.component() == Component::Control;
         let rule = match (key, fault.kind.component()) {
             ("agents", Component::Target) => format!("is not for `{kind}`; name regions"),
-            ("monitors" | "hosts" | "networks", Component::Agent | Component::Link | Component::Control) => {
+            (
+                "monitors" | "hosts" | "networks",
+                Component::Agent | Component::Link | Component::Control,
+            ) => {
                 format!("is not for `{kind}`, which is no fault of a target")
             }
             _ => format!("is not for `{kind}`"),
@@ -84,7 +87,8 @@ fn check_numbers(scenario: &Scenario, fault: &Fault, path: &str, errors: &mut Va
         errors.ensure(is_valid, field(name), rule);
     }
 
-    let step = fault.clock_step_ms().is_some_and(|step| step != 0 && step.abs() <= MAX_CLOCK_STEP_MS);
+    let step =
+        fault.clock_step_ms().is_some_and(|step| step != 0 && step.abs() <= MAX_CLOCK_STEP_MS);
     errors.ensure(
         fault.clock_offset.is_none() || step,
         field("by"),

@@ -28,8 +28,8 @@ use serde_json::{Map, Value};
 use std::net::IpAddr;
 
 pub use changes::{Change, ChangeEntry};
-pub use expect::{ExpectedCount, Expectations};
-pub use fault::{Fault, FaultKind, Component};
+pub use expect::{Expectations, ExpectedCount};
+pub use fault::{Component, Fault, FaultKind};
 pub use read::{ScenarioError, read, read_strict};
 
 /// The contents of a scenario file, before validation.
@@ -125,12 +125,16 @@ pub struct ControlConfig {
     pub group_wait: Span,
     /// Maximum duration of a transaction. Each takes a random time between 1 ms and this value.
     #[serde(rename = "transaction")]
-pub max_transaction_time: Span,
+    pub max_transaction_time: Span,
 }
 
 impl Default for ControlConfig {
     fn default() -> Self {
-        Self { replicas: 1, group_wait: Span::from_secs(5), max_transaction_time: Span::from_millis(10) }
+        Self {
+            replicas: 1,
+            group_wait: Span::from_secs(5),
+            max_transaction_time: Span::from_millis(10),
+        }
     }
 }
 
@@ -207,7 +211,8 @@ impl Scenario {
         let silences = self.silences.iter().enumerate();
         let windows = self.maintenance_windows.iter().enumerate();
         let silences = silences.map(|(index, entry)| (format!("silences[{index}]"), entry));
-        silences.chain(windows.map(|(index, entry)| (format!("maintenance_windows[{index}]"), entry)))
+        silences
+            .chain(windows.map(|(index, entry)| (format!("maintenance_windows[{index}]"), entry)))
     }
 
     /// Returns the time, in milliseconds, by which all faults have ended and all changes have been

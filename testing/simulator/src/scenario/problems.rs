@@ -9,7 +9,12 @@ pub(super) struct ValidationErrors(Vec<FieldProblem>);
 
 impl ValidationErrors {
     /// Records that `field` violates `rule` if `condition` is false.
-    pub(super) fn ensure(&mut self, condition: bool, field: impl AsRef<str>, rule: impl Into<String>) {
+    pub(super) fn ensure(
+        &mut self,
+        condition: bool,
+        field: impl AsRef<str>,
+        rule: impl Into<String>,
+    ) {
         if !condition {
             self.add(FieldProblem::new(field, rule));
         }
@@ -32,7 +37,9 @@ impl ValidationErrors {
     ) {
         for name in names.filter(|name| !known.contains(name.as_str())) {
             let rule = match closest_match(name, known.iter().copied()) {
-                Some(suggestion) => format!("names `{name}`, which is not there; did you mean `{suggestion}`?"),
+                Some(suggestion) => {
+                    format!("names `{name}`, which is not there; did you mean `{suggestion}`?")
+                }
                 None => format!("names `{name}`, which is not there"),
             };
             self.add(FieldProblem::new(field, rule));
@@ -51,7 +58,10 @@ impl ValidationErrors {
 }
 
 /// Returns the known name that `name` is most likely a misspelling of.
-pub(super) fn closest_match<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+pub(super) fn closest_match<'a>(
+    name: &str,
+    known: impl Iterator<Item = &'a str>,
+) -> Option<&'a str> {
     known
         .map(|candidate| (strsim::damerau_levenshtein(candidate, name), candidate))
         .min()

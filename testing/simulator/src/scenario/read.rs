@@ -2,7 +2,8 @@
 
 use super::problems::closest_match;
 use super::{
-    ScenarioFile, Monitor, Region, RegionEntry, Scenario, changes, check, to_millis, settle_time, unused_settings,
+    Monitor, Region, RegionEntry, Scenario, ScenarioFile, changes, check, settle_time, to_millis,
+    unused_settings,
 };
 use crate::limits::MAX_MONITORS;
 use hyperverge_protocol::json;
@@ -35,7 +36,8 @@ pub fn read_strict(text: &str, name: &str) -> Result<Scenario, ScenarioError> {
 pub fn read(text: &str, name: &str) -> Result<Scenario, ScenarioError> {
     let table: toml::Table =
         text.parse().map_err(|error: toml::de::Error| ScenarioError::Syntax(error.to_string()))?;
-    let json = serde_json::to_vec(&table).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
+    let json =
+        serde_json::to_vec(&table).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
     let file: ScenarioFile = json::read(&json).map_err(ScenarioError::Validation)?;
     resolve(file, name)
 }
@@ -69,7 +71,8 @@ fn resolve(file: ScenarioFile, name: &str) -> Result<Scenario, ScenarioError> {
         file,
     };
 
-    scenario.settle_ms = scenario.file.settle.map_or_else(|| settle_time::default_settle_ms(&scenario), to_millis);
+    scenario.settle_ms =
+        scenario.file.settle.map_or_else(|| settle_time::default_settle_ms(&scenario), to_millis);
     scenario.duration = match scenario.file.duration {
         Some(duration) => to_millis(duration),
         None => scenario.last_disruption_at().saturating_add(scenario.settle_ms),
@@ -92,7 +95,9 @@ fn parse_regions(entries: &[RegionEntry], errors: &mut Vec<FieldProblem>) -> Vec
             Ok(region) => regions.push(region),
             Err(entry_errors) => {
                 let path = format!("regions[{index}]");
-                errors.extend(entry_errors.into_iter().map(|problem| with_path_prefix(&path, problem)));
+                errors.extend(
+                    entry_errors.into_iter().map(|problem| with_path_prefix(&path, problem)),
+                );
             }
         }
     }
@@ -113,7 +118,8 @@ fn parse_monitors(entries: &[Map<String, Value>], errors: &mut Vec<FieldProblem>
         let path = format!("monitors[{index}]");
         match expand_monitor_entry(entry, index) {
             Ok(expanded) => monitors.extend(expanded),
-            Err(entry_errors) => errors.extend(entry_errors.into_iter().map(|problem| with_path_prefix(&path, problem))),
+            Err(entry_errors) => errors
+                .extend(entry_errors.into_iter().map(|problem| with_path_prefix(&path, problem))),
         }
         if monitors.len() > MAX_MONITORS {
             let rule = format!("must be at most {MAX_MONITORS}, copies counted");
@@ -125,7 +131,10 @@ fn parse_monitors(entries: &[Map<String, Value>], errors: &mut Vec<FieldProblem>
 }
 
 /// Expands a `[[monitors]]` entry into one monitor per copy.
-fn expand_monitor_entry(entry: &Map<String, Value>, entry_index: usize) -> Result<Vec<Monitor>, Vec<FieldProblem>> {
+fn expand_monitor_entry(
+    entry: &Map<String, Value>,
+    entry_index: usize,
+) -> Result<Vec<Monitor>, Vec<FieldProblem>> {
     let mut entry = entry.clone();
     let address = take_string(&mut entry, "address")?;
     let certificate = take_string(&mut entry, "certificate")?;
@@ -181,7 +190,10 @@ fn suggest_simulator_key(problem: FieldProblem) -> FieldProblem {
     problem
 }
 
-fn take_string(entry: &mut Map<String, Value>, name: &str) -> Result<Option<String>, Vec<FieldProblem>> {
+fn take_string(
+    entry: &mut Map<String, Value>,
+    name: &str,
+) -> Result<Option<String>, Vec<FieldProblem>> {
     match entry.remove(name) {
         None => Ok(None),
         Some(Value::String(value)) => Ok(Some(value)),

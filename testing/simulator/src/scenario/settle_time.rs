@@ -6,8 +6,8 @@
 //! an incident's state.
 
 use super::faults::MAX_CLOCK_STEP_MS;
-use super::{Fault, FaultKind, Scenario, Component, to_millis};
-use crate::world::topology::{Topology, MonitorConfig, MonitorIndex};
+use super::{Component, Fault, FaultKind, Scenario, to_millis};
+use crate::world::topology::{MonitorConfig, MonitorIndex, Topology};
 use crate::world::truth::{FaultEffect, GroundTruth, agent_regions};
 use hyperverge_control_core::vantage::MIN_DISTRUST;
 use hyperverge_protocol::monitor::Flap;
@@ -50,17 +50,20 @@ fn min_for_config(scenario: &Scenario) -> MinSettleTime {
             duration_ms: MIN_DISTRUST.as_millis(),
             reason: format!("an agent stays distrusted for {MIN_DISTRUST} ms"),
         },
-        (false, false) => {
-            MinSettleTime { duration_ms: SLACK_MS, reason: "agents must get the monitors that changed".to_owned() }
-        }
+        (false, false) => MinSettleTime {
+            duration_ms: SLACK_MS,
+            reason: "agents must get the monitors that changed".to_owned(),
+        },
         (false, true) => MinSettleTime { duration_ms: 0, reason: String::new() },
     };
 
     for monitor in 0..topology.monitors.len() {
-        let (duration_ms, reason) = monitor_settle_time(&topology, &truth, monitor, minimum.duration_ms > 0);
+        let (duration_ms, reason) =
+            monitor_settle_time(&topology, &truth, monitor, minimum.duration_ms > 0);
         if duration_ms > minimum.duration_ms {
             let name = topology.monitors[monitor].name();
-            minimum = MinSettleTime { duration_ms, reason: format!("{reason} of `{name}` take so long") };
+            minimum =
+                MinSettleTime { duration_ms, reason: format!("{reason} of `{name}` take so long") };
         }
     }
 
@@ -81,7 +84,9 @@ fn disrupts_infrastructure(effect: &FaultEffect) -> bool {
 /// new until the clock has caught up.
 fn max_clock_rewind_ms(scenario: &Scenario) -> i64 {
     let steps = scenario.faults.iter().filter(|fault| fault.kind == FaultKind::ControlClock);
-    let backward_steps = steps.filter_map(Fault::clock_step_ms).filter(|step| (-MAX_CLOCK_STEP_MS..0).contains(step));
+    let backward_steps = steps
+        .filter_map(Fault::clock_step_ms)
+        .filter(|step| (-MAX_CLOCK_STEP_MS..0).contains(step));
     -backward_steps.min().unwrap_or(0)
 }
 
@@ -92,7 +97,9 @@ fn monitor_settle_time(
     is_disrupted: bool,
 ) -> (i64, &'static str) {
     let config = &topology.monitors[monitor];
-    let affects_monitor = |fault: &&FaultEffect| fault.affects(monitor) || causes_false_failures(topology, fault, config);
+    let affects_monitor = |fault: &&FaultEffect| {
+        fault.affects(monitor) || causes_false_failures(topology, fault, config)
+    };
     let failing: Vec<&FaultEffect> = truth.effects.iter().filter(affects_monitor).collect();
     if failing.is_empty() && !is_disrupted {
         return (0, "");
@@ -114,7 +121,9 @@ fn monitor_settle_time(
 /// below-quorum incident, which also counts towards flapping.
 fn causes_false_failures(topology: &Topology, fault: &FaultEffect, config: &MonitorConfig) -> bool {
     matches!(fault.kind, FaultKind::AgentDns | FaultKind::AgentEgress)
-        && agent_regions(topology, &fault.agents).iter().any(|region| config.regions.contains(region))
+        && agent_regions(topology, &fault.agents)
+            .iter()
+            .any(|region| config.regions.contains(region))
 }
 
 /// Returns `true` if the faults in `failing` could change a monitor's state often enough to count
@@ -130,9 +139,13 @@ fn may_flap(truth: &GroundTruth, failing: &[&FaultEffect], flap: &Flap, stale_af
     let mut transitions = transition_times(failing);
     // An infrastructure fault can break the quorum during an outage, and regaining the quorum
     // counts as a transition.
-    let disruptions = truth.effects.iter().filter(|disruption| may_break_quorum(disruption, stale_after));
+    let disruptions =
+        truth.effects.iter().filter(|disruption| may_break_quorum(disruption, stale_after));
     for disruption in disruptions {
-        if failing.iter().any(|effect| effect.from < disruption.until && disruption.from < effect.until) {
+        if failing
+            .iter()
+            .any(|effect| effect.from < disruption.until && disruption.from < effect.until)
+        {
             transitions.push(disruption.until);
         }
     }
@@ -147,16 +160,20 @@ fn may_flap(truth: &GroundTruth, failing: &[&FaultEffect], flap: &Flap, stale_af
 /// Returns `true` if the fault can cost agents their votes, through false failures or by keeping
 /// them offline until their results are stale.
 fn may_break_quorum(fault: &FaultEffect, stale_after: i64) -> bool {
-    let breaks_checks =
-        matches!(fault.kind, FaultKind::AgentDns | FaultKind::AgentEgress | FaultKind::AgentResolver);
+    let breaks_checks = matches!(
+        fault.kind,
+        FaultKind::AgentDns | FaultKind::AgentEgress | FaultKind::AgentResolver
+    );
     let steps_clock = fault.kind == FaultKind::ControlClock;
-    disrupts_infrastructure(fault) && (breaks_checks || steps_clock || fault.until - fault.from >= stale_after)
+    disrupts_infrastructure(fault)
+        && (breaks_checks || steps_clock || fault.until - fault.from >= stale_after)
 }
 
 /// Returns the times at which a target starts and stops failing, merging overlapping and adjacent
 /// faults.
 fn transition_times(failing: &[&FaultEffect]) -> Vec<i64> {
-    let mut spans: Vec<(i64, i64)> = failing.iter().map(|fault| (fault.from, fault.until)).collect();
+    let mut spans: Vec<(i64, i64)> =
+        failing.iter().map(|fault| (fault.from, fault.until)).collect();
     spans.sort_unstable();
     let mut merged: Vec<(i64, i64)> = Vec::new();
     for (from, until) in spans {

@@ -136,7 +136,8 @@ fn check_monitor(scenario: &Scenario, monitor: &Monitor, errors: &mut Validation
     let path = monitor.field_path();
     let entry = &scenario.file.monitors[monitor.entry_index];
 
-    let accepts_healthy_status = spec.expect.status.iter().any(|range| range.contains(HEALTHY_STATUS));
+    let accepts_healthy_status =
+        spec.expect.status.iter().any(|range| range.contains(HEALTHY_STATUS));
     let rule = "must take 200, which a simulated target answers when it is well";
     errors.ensure(accepts_healthy_status, format!("{path}.expect.status"), rule);
 

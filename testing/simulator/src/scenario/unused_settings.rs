@@ -5,8 +5,11 @@
 //! that validation and the run can't disagree.
 
 use super::problems::ValidationErrors;
-use super::{Fault, FaultKind, ScenarioFile, Monitor, Scenario, Component, to_millis, settle_time, last_disruption_at, simulated};
-use crate::world::topology::{Topology, MonitorIndex};
+use super::{
+    Component, Fault, FaultKind, Monitor, Scenario, ScenarioFile, last_disruption_at, settle_time,
+    simulated, to_millis,
+};
+use crate::world::topology::{MonitorIndex, Topology};
 use crate::world::truth::{FaultEffect, GroundTruth, selects_monitor};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::route::{IncidentAttributes, RouteMatcher};
@@ -60,7 +63,8 @@ pub(super) fn strip_unused(scenario: &Scenario) -> ScenarioFile {
     let end = last_disruption_at(&file);
     if file.duration.is_none() && end < scenario.last_disruption_at() {
         // The last fault now ends earlier, so extend the settle time to keep the run's length.
-        file.settle = Some(span_from_millis(scenario.settle_ms + scenario.last_disruption_at() - end));
+        file.settle =
+            Some(span_from_millis(scenario.settle_ms + scenario.last_disruption_at() - end));
     }
     file
 }
@@ -72,26 +76,42 @@ fn span_from_millis(ms: i64) -> Span {
 type ResolvedScenario<'a> = (&'a Topology, &'a GroundTruth);
 
 /// Returns the resolved effects of the fault at `index`.
-fn fault_effects<'a>((_, truth): ResolvedScenario<'a>, index: usize) -> impl Iterator<Item = &'a FaultEffect> {
+fn fault_effects<'a>(
+    (_, truth): ResolvedScenario<'a>,
+    index: usize,
+) -> impl Iterator<Item = &'a FaultEffect> {
     truth.effects.iter().filter(move |effect| effect.fault_index == index)
 }
 
 /// Returns `true` if removing the fault at `index` would change the run.
 fn has_effect(world: ResolvedScenario<'_>, index: usize, fault: &Fault) -> bool {
     match fault.kind {
-        kind if kind.component() == Component::Target => fault_effects(world, index)
-            .any(|effect| effect.monitors.iter().any(|monitor| runs_in_affected_region(world.0, effect, *monitor))),
-        FaultKind::AgentDns | FaultKind::AgentResolver => fault_effects(world, index).any(|effect| {
-            let regions = crate::world::truth::agent_regions(world.0, &effect.agents);
-            let using_dns = world.0.monitors.iter().filter(|config| config.monitor.needs_dns_lookup());
-            using_dns.flat_map(|config| &config.regions).any(|region| regions.contains(region))
-        }),
+        kind if kind.component() == Component::Target => {
+            fault_effects(world, index).any(|effect| {
+                effect
+                    .monitors
+                    .iter()
+                    .any(|monitor| runs_in_affected_region(world.0, effect, *monitor))
+            })
+        }
+        FaultKind::AgentDns | FaultKind::AgentResolver => {
+            fault_effects(world, index).any(|effect| {
+                let regions = crate::world::truth::agent_regions(world.0, &effect.agents);
+                let using_dns =
+                    world.0.monitors.iter().filter(|config| config.monitor.needs_dns_lookup());
+                using_dns.flat_map(|config| &config.regions).any(|region| regions.contains(region))
+            })
+        }
         _ => true,
     }
 }
 
 /// Returns `true` if the monitor is checked from a region that the fault affects.
-fn runs_in_affected_region(topology: &Topology, effect: &FaultEffect, monitor: MonitorIndex) -> bool {
+fn runs_in_affected_region(
+    topology: &Topology,
+    effect: &FaultEffect,
+    monitor: MonitorIndex,
+) -> bool {
     topology.monitors[monitor].regions.iter().any(|region| effect.regions.contains(region))
 }
 
@@ -106,7 +126,8 @@ fn check_target_fault(
     let kind = fault.kind.as_str();
     let field = |key: &str| format!("{path}.{key}");
 
-    let matches_any = |pattern: &str| topology.monitors.iter().any(|monitor| monitor.name().starts_with(pattern));
+    let matches_any =
+        |pattern: &str| topology.monitors.iter().any(|monitor| monitor.name().starts_with(pattern));
     for pattern in fault.monitors.iter().filter_map(|name| name.strip_suffix('*')) {
         let rule = format!("names `{pattern}*`, which matches no monitor");
         errors.ensure(matches_any(pattern), field("monitors"), rule);
@@ -118,14 +139,17 @@ fn check_target_fault(
         errors.ensure(has_match, field("networks"), rule);
     }
 
-    let selected: Vec<MonitorIndex> =
-        (0..topology.monitors.len()).filter(|monitor| selects_monitor(fault, &topology.monitors[*monitor])).collect();
+    let selected: Vec<MonitorIndex> = (0..topology.monitors.len())
+        .filter(|monitor| selects_monitor(fault, &topology.monitors[*monitor]))
+        .collect();
     let effects: Vec<&FaultEffect> = fault_effects(world, index).collect();
     let is_failing = |monitor: &MonitorIndex| effects.iter().any(|effect| effect.affects(*monitor));
     let is_listed_by_name = |monitor: &MonitorIndex| {
         fault.monitors.iter().any(|name| *name == *topology.monitors[*monitor].name())
     };
-    for monitor in selected.iter().filter(|monitor| is_listed_by_name(monitor) && !is_failing(monitor)) {
+    for monitor in
+        selected.iter().filter(|monitor| is_listed_by_name(monitor) && !is_failing(monitor))
+    {
         let config = &topology.monitors[*monitor].monitor;
         let rule = format!(
             "names `{}`, which `{kind}` does not affect: {}",
@@ -163,17 +187,20 @@ fn check_fault_regions(
         errors.ensure(checks_any_monitor(region), format!("{path}.regions"), rule);
     }
 
-    let listed_by_name = failing
-        .iter()
-        .filter(|monitor| fault.monitors.iter().any(|name| *name == *topology.monitors[**monitor].name()));
+    let listed_by_name = failing.iter().filter(|monitor| {
+        fault.monitors.iter().any(|name| *name == *topology.monitors[**monitor].name())
+    });
     for monitor in listed_by_name {
-        let is_observed = effects.iter().any(|effect| runs_in_affected_region(topology, effect, *monitor));
+        let is_observed =
+            effects.iter().any(|effect| runs_in_affected_region(topology, effect, *monitor));
         let name = topology.monitors[*monitor].name();
         let rule = format!("names `{name}`, which no region of this fault checks");
         errors.ensure(is_observed, format!("{path}.monitors"), rule);
     }
 
-    let any_observed = failing.iter().any(|monitor| effects.iter().any(|effect| runs_in_affected_region(topology, effect, *monitor)));
+    let any_observed = failing.iter().any(|monitor| {
+        effects.iter().any(|effect| runs_in_affected_region(topology, effect, *monitor))
+    });
     errors.ensure(
         any_observed || failing.is_empty() || fault.providers.is_empty(),
         format!("{path}.providers"),
@@ -214,12 +241,15 @@ fn check_routes(scenario: &Scenario, errors: &mut ValidationErrors) {
         if matcher.labels.is_empty() {
             continue;
         }
-        let applies_to_monitors = matcher.subject.is_empty() || matcher.subject.contains(&SubjectKind::Monitor);
+        let applies_to_monitors =
+            matcher.subject.is_empty() || matcher.subject.contains(&SubjectKind::Monitor);
         let rule = "must name `monitor` beside `labels`: agents and regions have none";
         errors.ensure(applies_to_monitors, format!("{path}.subject"), rule);
 
-        let label_matcher = RouteMatcher { labels: matcher.labels.clone(), ..RouteMatcher::default() };
-        let is_match = |monitor: &Monitor| label_matcher.mismatches(&outage_facts(monitor)).is_empty();
+        let label_matcher =
+            RouteMatcher { labels: matcher.labels.clone(), ..RouteMatcher::default() };
+        let is_match =
+            |monitor: &Monitor| label_matcher.mismatches(&outage_facts(monitor)).is_empty();
         let rule = "must be labels of a monitor: none has all of them";
         errors.ensure(scenario.monitors.iter().any(is_match), format!("{path}.labels"), rule);
     }
@@ -246,7 +276,11 @@ fn check_settle(scenario: &Scenario, errors: &mut ValidationErrors) {
         errors.ensure(scenario.settle_ms <= remaining_ms, "settle", rule);
 
         let minimum = settle_time::min_settle_time(scenario);
-        let rule = format!("must be at least {}: {}", span_from_millis(minimum.duration_ms), minimum.reason);
+        let rule = format!(
+            "must be at least {}: {}",
+            span_from_millis(minimum.duration_ms),
+            minimum.reason
+        );
         errors.ensure(to_millis(settle) >= minimum.duration_ms, "settle", rule);
     }
 }

@@ -1,6 +1,6 @@
 //! Delivers events to agents and performs the actions that they request.
 
-use super::link::{Links, Direction};
+use super::link::{Direction, Links};
 use super::{Connection, Event, World};
 use crate::agent::{Action, DownlinkMessage, UplinkMessage};
 use crate::reference::CheckContext;
@@ -43,13 +43,20 @@ impl World {
         match event {
             Event::Wake { .. } => self.wake(agent),
             Event::CheckCompleted { ticket, check, response, .. } => {
-                let output =
-                    self.agents[agent].handle_check_result(&self.topology, ticket, &check, &response, self.now);
+                let output = self.agents[agent].handle_check_result(
+                    &self.topology,
+                    ticket,
+                    &check,
+                    &response,
+                    self.now,
+                );
                 self.apply_agent_output(agent, output);
             }
             Event::Connect { .. } => self.connect(agent),
             Event::Connected { connection, .. } => self.on_connected(agent, connection),
-            Event::MessageToAgent { connection, message } => self.deliver_to_agent(agent, connection, &message),
+            Event::MessageToAgent { connection, message } => {
+                self.deliver_to_agent(agent, connection, &message)
+            }
             _ => {}
         }
     }
@@ -78,7 +85,11 @@ impl World {
     }
 
     /// Performs an agent's actions and schedules its next wake-up.
-    fn apply_agent_output(&mut self, agent: AgentIndex, (actions, wake): (Vec<Action>, Option<i64>)) {
+    fn apply_agent_output(
+        &mut self,
+        agent: AgentIndex,
+        (actions, wake): (Vec<Action>, Option<i64>),
+    ) {
         self.perform_actions(agent, actions);
         let epoch = self.agents[agent].epoch;
         let Some(process) = self.agents[agent].process.as_mut() else { return };
@@ -98,8 +109,10 @@ impl World {
                     self.counts.confirmation_checks += u64::from(check.confirmation.is_some());
                     let epoch = self.agents[agent].epoch;
                     let completes_at = self.now + response.duration_ms.max(1);
-                    self.queue
-                        .push(completes_at, Event::CheckCompleted { agent, epoch, ticket, check, response });
+                    self.queue.push(
+                        completes_at,
+                        Event::CheckCompleted { agent, epoch, ticket, check, response },
+                    );
                 }
                 Action::Connect { delay_ms } => self.connect_after(agent, delay_ms),
                 Action::Close => self.connected[agent] = false,
@@ -119,7 +132,13 @@ impl World {
     fn send_to_control_plane(&mut self, agent: AgentIndex, message: UplinkMessage) {
         let process = self.agents[agent].process.as_ref();
         let Some(connection) = process.and_then(|process| process.connection) else { return };
-        let arrival = self.links.arrival_time(&self.topology, &self.truth, agent, Direction::ToControlPlane, self.now);
+        let arrival = self.links.arrival_time(
+            &self.topology,
+            &self.truth,
+            agent,
+            Direction::ToControlPlane,
+            self.now,
+        );
         if let Some(arrival) = arrival {
             self.queue.push(arrival, Event::MessageFromAgent { connection, message });
         }
@@ -127,7 +146,13 @@ impl World {
 
     pub(super) fn send_to_agent(&mut self, connection: u64, message: DownlinkMessage) {
         let Some(peer) = self.connection(connection) else { return };
-        let arrival = self.links.arrival_time(&self.topology, &self.truth, peer.agent, Direction::ToAgent, self.now);
+        let arrival = self.links.arrival_time(
+            &self.topology,
+            &self.truth,
+            peer.agent,
+            Direction::ToAgent,
+            self.now,
+        );
         if let Some(arrival) = arrival {
             self.queue.push(arrival, Event::MessageToAgent { connection, message });
         }
@@ -167,9 +192,22 @@ impl World {
         let accepted = Connection { agent, replica, epoch: self.control.replicas[replica].epoch };
         self.connections.push(accepted);
 
-        let up = self.links.arrival_time(&self.topology, &self.truth, agent, Direction::ToControlPlane, self.now);
-        let down = self.links.arrival_time(&self.topology, &self.truth, agent, Direction::ToAgent, self.now);
-        let round_trip = up.zip(down).map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);
+        let up = self.links.arrival_time(
+            &self.topology,
+            &self.truth,
+            agent,
+            Direction::ToControlPlane,
+            self.now,
+        );
+        let down = self.links.arrival_time(
+            &self.topology,
+            &self.truth,
+            agent,
+            Direction::ToAgent,
+            self.now,
+        );
+        let round_trip =
+            up.zip(down).map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);
         self.queue.push(self.now + round_trip, Event::Connected { agent, epoch, connection });
     }
 }

@@ -9,12 +9,16 @@ const RETRY_DELAY_MS: i64 = 1_000;
 impl World {
     /// Applies the scenario's change at `index`, or retries later if the API is unavailable.
     pub(super) fn apply_change(&mut self, index: usize) {
-        let replica = self.control.pick_replica(self.now).filter(|_| self.control.is_database_reachable(self.now));
+        let replica = self
+            .control
+            .pick_replica(self.now)
+            .filter(|_| self.control.is_database_reachable(self.now));
 
         // Each change creates one revision, so comparing the counts keeps a monitor's changes in
         // order.
         let monitor = self.scenario.changes[index].monitor;
-        let earlier = self.scenario.changes[..index].iter().filter(|change| change.monitor == monitor);
+        let earlier =
+            self.scenario.changes[..index].iter().filter(|change| change.monitor == monitor);
         let is_next = earlier.count() < self.control.db.monitor_revisions(monitor).count();
         let Some(replica) = replica.filter(|_| is_next) else {
             self.queue.push(self.now + RETRY_DELAY_MS, Event::Change(index));

@@ -54,7 +54,9 @@ impl World {
         }
 
         match event {
-            Event::MessageFromAgent { connection, message } => self.handle_agent_message(replica, connection, message),
+            Event::MessageFromAgent { connection, message } => {
+                self.handle_agent_message(replica, connection, message)
+            }
             Event::Task { task, .. } => {
                 self.queue.push(self.now + task.period(), Event::Task { replica, epoch, task });
                 self.run_periodic_task(replica, task);
@@ -73,7 +75,9 @@ impl World {
 
                 for (_, connection, response) in outcome.responses {
                     let message = match response {
-                        BatchResponse::Acknowledged(acknowledged) => DownlinkMessage::BatchAcknowledged(acknowledged),
+                        BatchResponse::Acknowledged(acknowledged) => {
+                            DownlinkMessage::BatchAcknowledged(acknowledged)
+                        }
                         BatchResponse::Rejected(rejection) => DownlinkMessage::Rejected(rejection),
                     };
                     self.send_to_agent(connection, message);
@@ -91,7 +95,9 @@ impl World {
 
     /// Wakes the tasks that have new work as a result of `events`.
     pub(super) fn trigger_follow_up_work(&mut self, replica: usize, events: &[ControlEvent]) {
-        let has_new_intents = events.iter().any(|event| matches!(event, ControlEvent::IntentChanged { outcome: None, .. }));
+        let has_new_intents = events
+            .iter()
+            .any(|event| matches!(event, ControlEvent::IntentChanged { outcome: None, .. }));
         if events.iter().any(|event| matches!(event, ControlEvent::ConfirmationRequested { .. })) {
             self.start_work(replica, Work::SignOrders, 1);
         }
@@ -99,8 +105,11 @@ impl World {
             self.send_orders(replica);
         }
 
-        let agents_changed = events.iter().any(|event| matches!(event, ControlEvent::AgentOffline(_) | ControlEvent::AgentOnline(_)));
-        let assignments_changed = events.iter().any(|event| matches!(event, ControlEvent::AssignmentsChanged(_)));
+        let agents_changed = events.iter().any(|event| {
+            matches!(event, ControlEvent::AgentOffline(_) | ControlEvent::AgentOnline(_))
+        });
+        let assignments_changed =
+            events.iter().any(|event| matches!(event, ControlEvent::AssignmentsChanged(_)));
         if agents_changed {
             self.wake_task(replica, Task::Planner);
         }
@@ -125,7 +134,9 @@ impl World {
     fn send_orders(&mut self, replica: usize) {
         if self.control.is_database_reachable(self.now) {
             let orders = self.control.take_unsent_orders(&self.topology, replica, self.now);
-            let send = |(connection, order)| self.send_to_agent(connection, DownlinkMessage::ConfirmationRequest(order));
+            let send = |(connection, order)| {
+                self.send_to_agent(connection, DownlinkMessage::ConfirmationRequest(order))
+            };
             orders.into_iter().for_each(send);
         }
     }
@@ -135,7 +146,9 @@ impl World {
             let idle_agents: Vec<AgentIndex> = self.control.replicas[replica]
                 .sessions
                 .iter()
-                .filter(|(_, session)| self.now - session.last_seen_at > super::link::IDLE_TIMEOUT_MS)
+                .filter(|(_, session)| {
+                    self.now - session.last_seen_at > super::link::IDLE_TIMEOUT_MS
+                })
                 .map(|(agent, _)| *agent)
                 .collect();
             for agent in idle_agents {
@@ -164,7 +177,9 @@ impl World {
         }
 
         let session = self.control.replicas[replica].sessions.get_mut(&agent);
-        let Some(session) = session.filter(|session| session.connection == connection) else { return };
+        let Some(session) = session.filter(|session| session.connection == connection) else {
+            return;
+        };
         session.last_seen_at = self.now;
         match message {
             UplinkMessage::Hello { .. } => {}
@@ -242,6 +257,8 @@ impl World {
                 updates.push((session.connection, set.clone()));
             }
         }
-        updates.into_iter().for_each(|(connection, set)| self.send_to_agent(connection, DownlinkMessage::AssignmentSet(set)));
+        updates.into_iter().for_each(|(connection, set)| {
+            self.send_to_agent(connection, DownlinkMessage::AssignmentSet(set))
+        });
     }
 }

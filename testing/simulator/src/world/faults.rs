@@ -35,11 +35,15 @@ impl World {
             }
             FaultKind::Database => {
                 let outage = &mut self.control.database_outage;
-                let from = outage.filter(|(_, until)| self.now < *until).map_or(self.now, |period| period.0);
+                let from = outage
+                    .filter(|(_, until)| self.now < *until)
+                    .map_or(self.now, |period| period.0);
                 let until = outage.map_or(effect.until, |(_, until)| until.max(effect.until));
                 *outage = Some((from, until));
             }
-            FaultKind::ControlClock => self.control.clock_offset_ms += fault.clock_step_ms().unwrap_or(0),
+            FaultKind::ControlClock => {
+                self.control.clock_offset_ms += fault.clock_step_ms().unwrap_or(0)
+            }
             _ => {}
         }
     }
@@ -58,7 +62,9 @@ impl World {
                     }
                 }
             }
-            FaultKind::ControlCrash if !self.has_other_active_fault(FaultKind::ControlCrash, index, None) => {
+            FaultKind::ControlCrash
+                if !self.has_other_active_fault(FaultKind::ControlCrash, index, None) =>
+            {
                 for replica in self.affected_replicas(fault.replica) {
                     if !self.control.replicas[replica].is_up {
                         self.control.replicas[replica].is_up = true;

@@ -36,8 +36,10 @@ pub struct Links {
 impl Links {
     /// Creates links with no messages in flight.
     pub fn new(scenario: &Scenario, topology: &Topology) -> Self {
-        let impairments =
-            scenario.faults.iter().map(|fault| (fault.delay.map_or(0, to_millis), fault.loss.unwrap_or(0.0)));
+        let impairments = scenario
+            .faults
+            .iter()
+            .map(|fault| (fault.delay.map_or(0, to_millis), fault.loss.unwrap_or(0.0)));
         Self {
             random: Random::new(topology.seed, Stream::Links),
             last_arrival: vec![[0; 2]; topology.agents.len()],
@@ -60,20 +62,29 @@ impl Links {
             None => now,
         };
         let arrival = sent_at + self.sample_delay(topology, truth, agent, now);
-        let last_arrival = &mut self.last_arrival[agent][usize::from(direction == Direction::ToAgent)];
+        let last_arrival =
+            &mut self.last_arrival[agent][usize::from(direction == Direction::ToAgent)];
         *last_arrival = arrival.max(*last_arrival);
         Some(*last_arrival)
     }
 
     /// Returns when the agent's current partition ends, or `None` if it is not partitioned.
     pub fn partitioned_until(truth: &GroundTruth, agent: AgentIndex, now: i64) -> Option<i64> {
-        let partitions = truth.active_agent_faults(agent, now).filter(|fault| fault.kind == FaultKind::Partition);
+        let partitions = truth
+            .active_agent_faults(agent, now)
+            .filter(|fault| fault.kind == FaultKind::Partition);
         let until = partitions.map(|fault| fault.until).max()?;
         // Another partition may start just as this one ends.
         Self::partitioned_until(truth, agent, until).or(Some(until))
     }
 
-    fn sample_delay(&mut self, topology: &Topology, truth: &GroundTruth, agent: AgentIndex, now: i64) -> i64 {
+    fn sample_delay(
+        &mut self,
+        topology: &Topology,
+        truth: &GroundTruth,
+        agent: AgentIndex,
+        now: i64,
+    ) -> i64 {
         let region = &topology.regions[topology.agents[agent].region];
         let mut delivery_rate = 1.0 - region.loss;
         let mut delay = region.delay;

@@ -4,15 +4,15 @@
 //! agents and control plane run production code for that, and [`truth`] models how the targets
 //! really behave.
 
-pub mod topology;
 pub mod link;
+pub mod topology;
 pub mod truth;
 
 mod agents;
 mod changes;
 mod control_plane;
-mod retries;
 mod faults;
+mod retries;
 
 use crate::agent::{Agent, Check, DownlinkMessage, UplinkMessage};
 use crate::control::ingest::PendingBatch;
@@ -23,9 +23,9 @@ use crate::random::{Random, Stream};
 use crate::reference::{CheckContext, ReferenceModel};
 use crate::rule::{Fleet, Rule, RuleAlert};
 use crate::scenario::Scenario;
-use topology::{AgentIndex, Topology};
 use hyperverge_agent_core::schedule::Ticket;
 use link::Links;
+use topology::{AgentIndex, Topology};
 use truth::{CheckResponse, GroundTruth};
 
 pub use retries::RetryPolicy;
@@ -240,7 +240,10 @@ impl World {
                 self.handle_agent_event(event);
             }
             Event::Connect { .. } | Event::Connected { .. } => self.handle_agent_event(event),
-            Event::MessageFromAgent { .. } | Event::Task { .. } | Event::Commit(_) | Event::Retry { .. } => {
+            Event::MessageFromAgent { .. }
+            | Event::Task { .. }
+            | Event::Commit(_)
+            | Event::Retry { .. } => {
                 self.handle_control_event(event);
             }
             Event::FaultStarted(index) => self.start_fault(index),
@@ -281,7 +284,8 @@ impl World {
             let topology = &self.topology;
             let truth = &self.truth;
             let control = &self.control;
-            self.reference.handle_event(&CheckContext { topology, truth, control, now: self.now }, &event);
+            self.reference
+                .handle_event(&CheckContext { topology, truth, control, now: self.now }, &event);
             match event {
                 ControlEvent::ResultStored(result) => self.feed_rules(&result),
                 ControlEvent::BatchCommitted { .. } => self.counts.batches += 1,

@@ -30,13 +30,16 @@ impl World {
         let mut wait = self.retries.map_or(0, |retries| retries.initial_delay_ms);
         loop {
             let at = self.now + elapsed;
-            let response = self.truth.simulate_check(&self.topology, monitor, agent, at, &mut self.probe_rng);
+            let response =
+                self.truth.simulate_check(&self.topology, monitor, agent, at, &mut self.probe_rng);
             self.counts.checks += 1;
             elapsed += response.duration_ms;
 
             let failed = !matches!(response.outcome, Outcome::Ok | Outcome::Degraded);
             let retry = self.retries.filter(|policy| failed && attempt < policy.max_attempts);
-            let Some(retries) = retry else { return CheckResponse { duration_ms: elapsed, ..response } };
+            let Some(retries) = retry else {
+                return CheckResponse { duration_ms: elapsed, ..response };
+            };
             (attempt, elapsed) = (attempt + 1, elapsed + wait);
             wait += wait * retries.backoff_percent / 100;
         }

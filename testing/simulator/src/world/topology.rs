@@ -115,15 +115,21 @@ impl Topology {
             });
         }
 
-        let monitors: Vec<MonitorConfig> =
-            scenario.monitors.iter().map(|monitor| build_monitor_config(monitor, &regions, random.uuid())).collect();
+        let monitors: Vec<MonitorConfig> = scenario
+            .monitors
+            .iter()
+            .map(|monitor| build_monitor_config(monitor, &regions, random.uuid()))
+            .collect();
         let silences = scenario.silences.iter().map(|entry| (SuppressionKind::Silence, entry));
         let windows =
             scenario.maintenance_windows.iter().map(|entry| (SuppressionKind::Maintenance, entry));
 
         Self {
             seed,
-            monitor_by_id: (0..).zip(&monitors).map(|(index, monitor)| (monitor.id, index)).collect(),
+            monitor_by_id: (0..)
+                .zip(&monitors)
+                .map(|(index, monitor)| (monitor.id, index))
+                .collect(),
             region_by_id: (0..).zip(&regions).map(|(index, region)| (region.id, index)).collect(),
             regions,
             agents,
@@ -151,7 +157,11 @@ impl Topology {
 
     /// Returns a copy of the monitor with the given specification, or a paused copy if `spec` is
     /// `None`.
-    pub fn monitor_with_spec(&self, monitor: MonitorIndex, spec: Option<&MonitorSpec>) -> MonitorConfig {
+    pub fn monitor_with_spec(
+        &self,
+        monitor: MonitorIndex,
+        spec: Option<&MonitorSpec>,
+    ) -> MonitorConfig {
         let current = &self.monitors[monitor];
         let mut updated = current.monitor.clone();
         match spec {
@@ -188,7 +198,11 @@ pub(crate) fn build_suppression(
     }
 }
 
-fn build_monitor_config(monitor: &Monitor, regions: &[RegionConfig], id: MonitorId) -> MonitorConfig {
+fn build_monitor_config(
+    monitor: &Monitor,
+    regions: &[RegionConfig],
+    id: MonitorId,
+) -> MonitorConfig {
     let spec = &monitor.spec;
     let requested = spec.regions.iter().map(String::as_str);
     let names = voting_region_names(requested, regions.iter().map(|region| region.name.as_str()));

@@ -3,9 +3,9 @@
 //! This module is independent of HyperVerge's alerting logic. A target fails if its response
 //! doesn't meet the monitor's expectations.
 
-use super::topology::{AgentIndex, Topology, MonitorConfig, MonitorIndex, RegionIndex};
+use super::topology::{AgentIndex, MonitorConfig, MonitorIndex, RegionIndex, Topology};
 use crate::random::Random;
-use crate::scenario::{Fault, FaultKind, Scenario, Component, to_millis};
+use crate::scenario::{Component, Fault, FaultKind, Scenario, to_millis};
 use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeSet;
@@ -95,7 +95,10 @@ impl GroundTruth {
         region: RegionIndex,
         at: i64,
     ) -> Option<FailureLevel> {
-        self.faults_in_region(monitor, region).filter(|effect| effect.is_active(at)).map(|effect| effect.failure).max()
+        self.faults_in_region(monitor, region)
+            .filter(|effect| effect.is_active(at))
+            .map(|effect| effect.failure)
+            .max()
     }
 
     /// Returns `true` if `monitor` fails in `region` at any time between `from` and `until`.
@@ -106,7 +109,8 @@ impl GroundTruth {
         from: i64,
         until: i64,
     ) -> bool {
-        self.faults_in_region(monitor, region).any(|effect| effect.from < until && effect.until > from)
+        self.faults_in_region(monitor, region)
+            .any(|effect| effect.from < until && effect.until > from)
     }
 
     /// Returns `true` if `monitor` fails intermittently in `region` at any time between `from` and
@@ -123,12 +127,20 @@ impl GroundTruth {
     }
 
     /// Returns the faults that affect `monitor` in any region at time `at`.
-    pub fn active_monitor_faults(&self, monitor: MonitorIndex, at: i64) -> impl Iterator<Item = &FaultEffect> {
+    pub fn active_monitor_faults(
+        &self,
+        monitor: MonitorIndex,
+        at: i64,
+    ) -> impl Iterator<Item = &FaultEffect> {
         let effects = self.by_monitor[monitor].iter().map(|index| &self.effects[*index]);
         effects.filter(move |effect| effect.is_active(at))
     }
 
-    fn faults_in_region(&self, monitor: MonitorIndex, region: RegionIndex) -> impl Iterator<Item = &FaultEffect> {
+    fn faults_in_region(
+        &self,
+        monitor: MonitorIndex,
+        region: RegionIndex,
+    ) -> impl Iterator<Item = &FaultEffect> {
         self.by_monitor[monitor]
             .iter()
             .map(|index| &self.effects[*index])
@@ -136,7 +148,11 @@ impl GroundTruth {
     }
 
     /// Returns the faults that affect `agent` at time `at`.
-    pub fn active_agent_faults(&self, agent: AgentIndex, at: i64) -> impl Iterator<Item = &FaultEffect> {
+    pub fn active_agent_faults(
+        &self,
+        agent: AgentIndex,
+        at: i64,
+    ) -> impl Iterator<Item = &FaultEffect> {
         self.by_agent[agent]
             .iter()
             .map(|index| &self.effects[*index])
@@ -169,7 +185,9 @@ impl GroundTruth {
         let config = &topology.monitors[monitor];
         let region = topology.agents[agent].region;
         let base_latency = random.between(config.max_response_ms / 5, config.max_response_ms);
-        if let Some(response) = self.active_agent_faults(agent, at).find_map(|effect| agent_fault_response(effect.kind, config))
+        if let Some(response) = self
+            .active_agent_faults(agent, at)
+            .find_map(|effect| agent_fault_response(effect.kind, config))
         {
             return response;
         }
@@ -215,7 +233,8 @@ impl FaultEffect {
 fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultEffect> {
     let is_region_selected = |region: RegionIndex| {
         let config = &topology.regions[region];
-        let matches_provider = config.provider.as_ref().is_some_and(|provider| fault.providers.contains(provider));
+        let matches_provider =
+            config.provider.as_ref().is_some_and(|provider| fault.providers.contains(provider));
         matches_provider || fault.regions.contains(&config.name)
     };
     let all_regions = fault.regions.is_empty() && fault.providers.is_empty();
@@ -223,7 +242,9 @@ fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultE
     let is_agent_selected = |agent: &AgentIndex| {
         let config = &topology.agents[*agent];
         let all_agents = all_regions && fault.agents.is_empty();
-        all_agents || fault.agents.contains(&config.name) || (!all_regions && is_region_selected(config.region))
+        all_agents
+            || fault.agents.contains(&config.name)
+            || (!all_regions && is_region_selected(config.region))
     };
 
     let affects_agents = matches!(component, Component::Agent | Component::Link);
@@ -235,7 +256,9 @@ fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultE
         failure_rate: fault.failure_rate,
         monitors: Vec::new(),
         regions: Vec::new(),
-        agents: (0..topology.agents.len()).filter(|agent| affects_agents && is_agent_selected(agent)).collect(),
+        agents: (0..topology.agents.len())
+            .filter(|agent| affects_agents && is_agent_selected(agent))
+            .collect(),
         failure: FailureLevel::Degraded,
         definition: fault.clone(),
     };
@@ -243,8 +266,9 @@ fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultE
         return vec![effect];
     }
 
-    let regions: Vec<RegionIndex> =
-        (0..topology.regions.len()).filter(|region| all_regions || is_region_selected(*region)).collect();
+    let regions: Vec<RegionIndex> = (0..topology.regions.len())
+        .filter(|region| all_regions || is_region_selected(*region))
+        .collect();
     let effect = FaultEffect { regions, ..effect };
     let monitors_at_level = |level: FailureLevel| {
         let is_affected = |index: &MonitorIndex| {
@@ -254,9 +278,11 @@ fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultE
         (0..topology.monitors.len()).filter(is_affected).collect::<Vec<_>>()
     };
 
-    let by_level = [FailureLevel::Down, FailureLevel::Degraded].map(|failure| (failure, monitors_at_level(failure)));
+    let by_level = [FailureLevel::Down, FailureLevel::Degraded]
+        .map(|failure| (failure, monitors_at_level(failure)));
     let non_empty = by_level.into_iter().filter(|(_, monitors)| !monitors.is_empty());
-    let effects = non_empty.map(|(failure, monitors)| FaultEffect { failure, monitors, ..effect.clone() });
+    let effects =
+        non_empty.map(|(failure, monitors)| FaultEffect { failure, monitors, ..effect.clone() });
     let effects: Vec<FaultEffect> = effects.collect();
     if effects.is_empty() { vec![effect] } else { effects }
 }
@@ -313,7 +339,10 @@ fn response_after(monitor: &MonitorConfig, duration_ms: i64) -> CheckResponse {
     let spec = &monitor.monitor.spec;
     let exceeds = |limit: Option<_>| limit.is_some_and(|limit| duration_ms > to_millis(limit));
     let (outcome, reason) = if duration_ms >= monitor.timeout {
-        return CheckResponse { duration_ms: monitor.timeout, ..failed_response("timeout_processing", 0, true) };
+        return CheckResponse {
+            duration_ms: monitor.timeout,
+            ..failed_response("timeout_processing", 0, true)
+        };
     } else if exceeds(spec.expect.latency) {
         (Outcome::Fail, "latency")
     } else if exceeds(spec.warn.latency) {
@@ -329,12 +358,21 @@ fn failed_response(reason: &'static str, duration_ms: i64, reached_target: bool)
 }
 
 /// Returns the failure caused by a target fault, or `None` if the fault only delays the response.
-fn target_fault_response(kind: FaultKind, timeout: i64, base_latency: i64) -> Option<CheckResponse> {
+fn target_fault_response(
+    kind: FaultKind,
+    timeout: i64,
+    base_latency: i64,
+) -> Option<CheckResponse> {
     Some(match kind {
-        FaultKind::Refuse | FaultKind::Flap => failed_response("connect_refused", base_latency / 2, false),
+        FaultKind::Refuse | FaultKind::Flap => {
+            failed_response("connect_refused", base_latency / 2, false)
+        }
         FaultKind::Hang => failed_response("timeout_connect", timeout, false),
         FaultKind::Reset => failed_response("reset_processing", base_latency, true),
-        FaultKind::ServerError => CheckResponse { status: u32::from(ERROR_STATUS), ..failed_response("status", base_latency, true) },
+        FaultKind::ServerError => CheckResponse {
+            status: u32::from(ERROR_STATUS),
+            ..failed_response("status", base_latency, true)
+        },
         FaultKind::ExpiredCertificate => failed_response("tls_expired", base_latency, true),
         FaultKind::NxDomain => failed_response("dns_nxdomain", base_latency / 2, false),
         _ => return None,

@@ -149,7 +149,10 @@ fn assert_schema(value: &Value, schema: &str) {
             Value::Array(_) => "list",
             Value::Object(_) => "object",
         };
-        assert!(allowed_types.split('|').any(|kind| kind == actual_type), "{key} is {actual_type}, not {allowed_types}");
+        assert!(
+            allowed_types.split('|').any(|kind| kind == actual_type),
+            "{key} is {actual_type}, not {allowed_types}"
+        );
     }
 }
 
@@ -204,7 +207,8 @@ fn incidents_and_groups_match_documented_schema() {
                     widest_scope text|null, severity text, cause text|null, \
                     group integer|null, paged bool, events list, regions object";
     let incidents = assert_array_schema(&report, "incidents", incident_schema);
-    let event_schema = "at_ms integer, kind text, verdict text, scope text, summary text, reasons list";
+    let event_schema =
+        "at_ms integer, kind text, verdict text, scope text, summary text, reasons list";
     incidents.iter().for_each(|incident| _ = assert_array_schema(incident, "events", event_schema));
 
     let group_schema = "id integer, cause_kind text, cause text, quiet bool, opened_ms integer, \
@@ -213,12 +217,19 @@ fn incidents_and_groups_match_documented_schema() {
     let members = groups[0]["members"].as_array().unwrap();
     let is_member = |incident: &&Value| members.contains(&incident["id"]);
     let grouped: Vec<&Value> = incidents.iter().filter(is_member).collect();
-    let subjects: BTreeSet<&str> = grouped.iter().flat_map(|incident| incident["subject"].as_str()).collect();
+    let subjects: BTreeSet<&str> =
+        grouped.iter().flat_map(|incident| incident["subject"].as_str()).collect();
     assert_eq!(subjects, ["account", "shop"].into());
-    assert!(grouped.iter().all(|incident| incident["widest_scope"] == "regional" && incident["paged"] == true));
+    assert!(
+        grouped
+            .iter()
+            .all(|incident| incident["widest_scope"] == "regional" && incident["paged"] == true)
+    );
     assert!(grouped.iter().all(|incident| incident["group"] == groups[0]["id"]));
 
-    let is_region_incident = |incident: &&Value| incident["subject_kind"] == "region" && incident["subject"] == "ap-south";
+    let is_region_incident = |incident: &&Value| {
+        incident["subject_kind"] == "region" && incident["subject"] == "ap-south"
+    };
     assert_eq!(incidents.iter().filter(is_region_incident).count(), 1);
 }
 
@@ -248,7 +259,8 @@ fn detections_match_documented_schema() {
 
     let detection = &detections[0];
     assert_eq!((&detection["reach_quorum"], &detection["detected"]), (&2.into(), &2.into()));
-    let down_verdicts = report["verdicts"].as_array().unwrap().iter().filter(|verdict| verdict["to"] == "down");
+    let down_verdicts =
+        report["verdicts"].as_array().unwrap().iter().filter(|verdict| verdict["to"] == "down");
     let start = detection["from_ms"].as_i64().unwrap();
     let mut delays: Vec<i64> =
         down_verdicts.flat_map(|verdict| verdict["at_ms"].as_i64()).map(|at| at - start).collect();
@@ -283,7 +295,8 @@ fn unmet_expectation_exits_with_code_1() {
 
 #[test]
 fn detection_expectation_fails_without_detectable_fault() {
-    let single_region = SCENARIO.replace(r#"regions = ["eu-west", "us-east"]"#, r#"regions = ["eu-west"]"#);
+    let single_region =
+        SCENARIO.replace(r#"regions = ["eu-west", "us-east"]"#, r#"regions = ["eu-west"]"#);
     let file = TempFile::new("nothing.toml", &single_region);
     let output = run_simulator(&["run", file.path()]);
     assert_eq!(output.status.code(), Some(1));

@@ -9,8 +9,12 @@ use std::path::Path;
 #[test]
 fn notification_snapshots_are_up_to_date() {
     let manifest_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut scenarios: Vec<_> =
-        manifest_dir.join("notifications").read_dir().unwrap().map(|entry| entry.unwrap().path()).collect();
+    let mut scenarios: Vec<_> = manifest_dir
+        .join("notifications")
+        .read_dir()
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .collect();
     scenarios.sort();
     assert_eq!(scenarios.len(), 12);
 
@@ -25,7 +29,8 @@ fn notification_snapshots_are_up_to_date() {
         let committed = std::fs::read_to_string(&committed).unwrap();
 
         let rendered = render_page(&load(&scenario).unwrap());
-        let first_difference = committed.lines().zip(rendered.lines()).find(|(expected, actual)| expected != actual);
+        let first_difference =
+            committed.lines().zip(rendered.lines()).find(|(expected, actual)| expected != actual);
         assert!(
             committed == rendered,
             "{name}: `make notifications` writes it anew; first {first_difference:?}"

@@ -41,8 +41,9 @@ fn alert_delay(regions: usize, failing: usize, offline: bool) -> Option<i64> {
     let report = simulate(&read(&text, "table").unwrap(), 1);
     assert_eq!(report.violations, Vec::<String>::new(), "{text}");
     let mut pages = report.pages.iter();
-    let page =
-        pages.find(|page| page.kind == "opened" && page.subjects.iter().any(|subject| subject == "shop"));
+    let page = pages.find(|page| {
+        page.kind == "opened" && page.subjects.iter().any(|subject| subject == "shop")
+    });
     page.map(|page| page.at_ms - FAULT_START_MS)
 }
 

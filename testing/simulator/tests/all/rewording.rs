@@ -4,15 +4,17 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_agent_core::secrets::Secrets;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
     CheckReport, MonitorRegion, RegionAssignment, SlotReport, StreakCounter, Thresholds, view,
 };
 use hyperverge_control_core::failure_rate::{FailureRateRule, RecentChecks};
+use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::notification::{NoticeRegion, summarise_cause};
 use hyperverge_control_core::results::{AssignedSlots, RowValidator};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::{Context, FailureMessage, Observed, SlowPhase};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -20,8 +22,6 @@ use hyperverge_protocol::redaction::{redact_failed_row, redact_row};
 use hyperverge_protocol::wire::{self, ResultRow};
 use serde_json::json;
 use std::collections::BTreeMap;
-use hyperverge_control_core::ids::{MonitorId, RegionId};
-use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 const MONITOR: MonitorId = MonitorId::from_u128(1);
 const REGION: RegionId = RegionId::from_u128(2);
@@ -29,7 +29,7 @@ const INTERVAL: TimeDelta = TimeDelta::from_secs(30);
 const API_KEY: &str = "hunter2hunter2";
 
 fn slot_start(slot: i64) -> Timestamp {
-Timestamp::UNIX_EPOCH + INTERVAL * slot
+    Timestamp::UNIX_EPOCH + INTERVAL * slot
 }
 
 fn spec() -> MonitorSpec {

@@ -116,12 +116,17 @@ fn slow_fault_impact_depends_on_monitor_thresholds() {
     "#;
 
     let report = run_and_verify(&read(text, "mixed").unwrap());
-    let effects: Vec<_> = report.faults.iter().map(|fault| (fault.failure, fault.monitors.clone())).collect();
+    let effects: Vec<_> =
+        report.faults.iter().map(|fault| (fault.failure, fault.monitors.clone())).collect();
     let names = |name: &str| vec![name.to_owned()];
     assert_eq!(effects, [(Some("down"), names("strict")), (Some("degraded"), names("patient"))]);
-    let detections: Vec<_> = report.detections.iter().map(|detection| (detection.failure, detection.detected)).collect();
+    let detections: Vec<_> =
+        report.detections.iter().map(|detection| (detection.failure, detection.detected)).collect();
     assert_eq!(detections, [("down", 1), ("degraded", 1)]);
-    let outages = report.incidents.iter().map(|incident| (incident.subject.as_str(), incident.widest_scope.is_some()));
+    let outages = report
+        .incidents
+        .iter()
+        .map(|incident| (incident.subject.as_str(), incident.widest_scope.is_some()));
     assert_eq!(outages.collect::<BTreeSet<_>>(), [("patient", false), ("strict", true)].into());
 }
 
@@ -185,7 +190,10 @@ fn validation_errors_include_field_and_rule() {
     let valid_fault = "kind = \"refuse\"\nat = \"5m\"\nfor = \"1m\"";
     assert!(read(&scenario("", "", valid_fault), "good").is_ok());
     for (text, expected) in [
-        (scenario("seeed = 3", "", valid_fault), "seeed is not a known field; did you mean `seed`?"),
+        (
+            scenario("seeed = 3", "", valid_fault),
+            "seeed is not a known field; did you mean `seed`?",
+        ),
         (
             scenario("", "adress = \"192.0.2.1\"", valid_fault),
             "monitors[0].adress is not a known field; did you mean `address`?",
@@ -196,7 +204,11 @@ fn validation_errors_include_field_and_rule() {
         ),
         (scenario("", "interval = 30000", valid_fault), "monitors[0].interval must have a unit"),
         (
-            scenario("", "regions = [\"eu-west\"]\npolicy = { quorum = { count = 9 } }", valid_fault),
+            scenario(
+                "",
+                "regions = [\"eu-west\"]\npolicy = { quorum = { count = 9 } }",
+                valid_fault,
+            ),
             "monitors[0].policy.quorum",
         ),
         (scenario("", "notify = [\"defualt\"]", valid_fault), "did you mean `default`?"),
@@ -209,8 +221,14 @@ fn validation_errors_include_field_and_rule() {
             scenario("", "", "kind = \"slow\"\nat = \"5m\"\nfor = \"1m\""),
             "faults[0].latency must be given for `slow`",
         ),
-        (scenario("", "", &format!("{valid_fault}\nregions = [\"eu-wset\"]")), "did you mean `eu-west`?"),
-        (scenario("", "", &format!("{valid_fault}\nby = \"3s\"")), "faults[0].by is not for `refuse`"),
+        (
+            scenario("", "", &format!("{valid_fault}\nregions = [\"eu-wset\"]")),
+            "did you mean `eu-west`?",
+        ),
+        (
+            scenario("", "", &format!("{valid_fault}\nby = \"3s\"")),
+            "faults[0].by is not for `refuse`",
+        ),
         (scenario("duration = \"2m\"", "", valid_fault), "faults[0] must end before the run does"),
         (
             scenario("", "", "kind = \"partition\"\nat = \"5m\"\nfor = \"1m\""),

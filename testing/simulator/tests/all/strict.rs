@@ -193,7 +193,11 @@ fn rejects_faults_that_affect_no_monitor() {
             "faults[0].monitors names `door`, which no region of this fault checks",
         ),
     ] {
-        if expected.is_empty() { assert_accepted(&fault) } else { assert_rejected(&fault, expected) }
+        if expected.is_empty() {
+            assert_accepted(&fault)
+        } else {
+            assert_rejected(&fault, expected)
+        }
     }
     assert_accepted(&scenario("certificate", "monitors = [\"*\"]"));
     let ip_only = format!(
@@ -220,7 +224,10 @@ fn fault_kind_must_apply_to_monitor() {
 
     let tcp = monitor("kind = \"tcp\"\ntarget = \"www.example.com:25\"");
     assert_accepted(&format!("{tcp}{}", fault("refuse")));
-    assert_rejected(&format!("{tcp}{}", fault("status")), "faults[0].monitors names `a`, which `status`");
+    assert_rejected(
+        &format!("{tcp}{}", fault("status")),
+        "faults[0].monitors names `a`, which `status`",
+    );
 
     let tolerant = monitor("target = \"http://a.example\"\nexpect.status = [\"200-599\"]");
     assert_rejected(
@@ -274,12 +281,18 @@ fn rejects_inconsistent_simulator_keys() {
     let templated = "target = \"http://www.site-#.example\"";
     let plain = "target = \"http://www.site.example\"";
     for (text, expected) in [
-        (scenario(&format!("{plain}\nhosts = 3")), "monitors[0].hosts must have `copies` beside it"),
+        (
+            scenario(&format!("{plain}\nhosts = 3")),
+            "monitors[0].hosts must have `copies` beside it",
+        ),
         (
             scenario(&format!("{templated}\ncopies = 3\nhosts = 4")),
             "monitors[0].hosts must be from 1 to `copies`",
         ),
-        (scenario(&format!("{plain}\ncopies = 3\nhosts = 3")), "monitors[0].target must have a `#`"),
+        (
+            scenario(&format!("{plain}\ncopies = 3\nhosts = 3")),
+            "monitors[0].target must have a `#`",
+        ),
         (
             scenario(&format!("{templated}\ncopies = 3")),
             "monitors[0].target must have no `#` without `hosts`",
@@ -303,21 +316,28 @@ fn rejects_inconsistent_simulator_keys() {
     ] {
         assert_rejected(&text, expected);
     }
-    assert_accepted(&scenario(&format!("{templated}\ncopies = 6\nhosts = 3\naddress = \"192.0.2.#\"")));
+    assert_accepted(&scenario(&format!(
+        "{templated}\ncopies = 6\nhosts = 3\naddress = \"192.0.2.#\""
+    )));
     assert_accepted(&scenario(&format!("{plain}\ncopies = 3")));
 }
 
 #[test]
 fn name_errors_include_entry_index() {
-    let text =
-        format!("{REGIONS}{HTTPS_MONITOR}{}", HTTPS_MONITOR.replace("\"shop\"", "\"b\"\nnotify = [\"defualt\"]"));
+    let text = format!(
+        "{REGIONS}{HTTPS_MONITOR}{}",
+        HTTPS_MONITOR.replace("\"shop\"", "\"b\"\nnotify = [\"defualt\"]")
+    );
     assert_rejected(
         &text,
         "monitors[1].notify names `defualt`, which is not there; did you mean `default`?",
     );
     let duplicated = format!("{REGIONS}{HTTPS_MONITOR}{HTTPS_MONITOR}");
     assert_rejected(&duplicated, "monitors[1].name must be given once; `shop` is there already");
-    assert_rejected(&format!("channels = [\"a\", \"a\"]{REGIONS}{HTTPS_MONITOR}"), "channels[1] must be given once");
+    assert_rejected(
+        &format!("channels = [\"a\", \"a\"]{REGIONS}{HTTPS_MONITOR}"),
+        "channels[1] must be given once",
+    );
 }
 
 #[test]
@@ -341,7 +361,10 @@ fn rejects_routes_and_suppressions_matching_no_monitor() {
             "maintenance_windows[0].matchers must name a label or a monitor",
         ),
         (
-            scenario("maintenance_windows", "at = \"15m\"\nfor = \"1m\"\nmatchers.monitors = [\"*\"]"),
+            scenario(
+                "maintenance_windows",
+                "at = \"15m\"\nfor = \"1m\"\nmatchers.monitors = [\"*\"]",
+            ),
             "maintenance_windows[0].at must be before the run ends",
         ),
         (
@@ -358,14 +381,26 @@ fn rejects_routes_and_suppressions_matching_no_monitor() {
     ] {
         assert_rejected(&text, expected);
     }
-    assert_accepted(&scenario("silences", "at = \"1m\"\nfor = \"1m\"\nmatchers.labels = { team = \"*\" }"));
-    assert_accepted(&scenario("routes", "channels = [\"default\"]\nmatch.labels = { team = \"shop\" }"));
+    assert_accepted(&scenario(
+        "silences",
+        "at = \"1m\"\nfor = \"1m\"\nmatchers.labels = { team = \"*\" }",
+    ));
+    assert_accepted(&scenario(
+        "routes",
+        "channels = [\"default\"]\nmatch.labels = { team = \"shop\" }",
+    ));
 }
 
 #[test]
 fn type_errors_describe_expected_type() {
-    assert_rejected(&format!("seed = -1{REGIONS}{HTTPS_MONITOR}"), "seed must be a whole number, 0 or more");
-    assert_rejected(&format!("regions = [3]{HTTPS_MONITOR}"), "regions[0] must be a name, or a table with a name");
+    assert_rejected(
+        &format!("seed = -1{REGIONS}{HTTPS_MONITOR}"),
+        "seed must be a whole number, 0 or more",
+    );
+    assert_rejected(
+        &format!("regions = [3]{HTTPS_MONITOR}"),
+        "regions[0] must be a name, or a table with a name",
+    );
     for invalid in ["\"1\"", "[1]", "[1, 2, 3]", "-1"] {
         let text = format!("{REGIONS}{HTTPS_MONITOR}[expect]\nopened = {invalid}");
         assert_rejected(&text, "expect.opened must be a number, or [least, most]");
@@ -397,7 +432,10 @@ fn rejects_settle_time_shorter_than_policies_require() {
     );
     assert_accepted(&scenario("settle = \"60s\"", "", &one_outage));
     let slow_recovery = "policy = { recover_after = 5 }";
-    assert_rejected(&scenario("settle = \"149s\"", slow_recovery, &one_outage), "settle must be at least 150s");
+    assert_rejected(
+        &scenario("settle = \"149s\"", slow_recovery, &one_outage),
+        "settle must be at least 150s",
+    );
 
     let two_outages = format!("{one_outage}{}", outage_at("10m"));
     assert_rejected(&scenario("settle = \"10m\"", "", &two_outages), "settle must be at least 11m");
@@ -414,7 +452,10 @@ fn rejects_settle_time_shorter_than_policies_require() {
         let long_outage = one_outage.replace("for = \"1m\"", "for = \"9m\"");
         format!("{long_outage}{}{}", partition_at("6m"), partition_at("10m"))
     };
-    assert_rejected(&scenario("settle = \"10m\"", "", &with_partitions("90s")), "settle must be at least 11m");
+    assert_rejected(
+        &scenario("settle = \"10m\"", "", &with_partitions("90s")),
+        "settle must be at least 11m",
+    );
     assert_accepted(&scenario("settle = \"10m\"", "", &with_partitions("89s")));
 
     let dns_fault =
@@ -425,12 +466,19 @@ fn rejects_settle_time_shorter_than_policies_require() {
     );
     let other_monitor = IP_MONITOR.replace("192.0.2.7", "door.example.net");
     let other_region = "regions = [\"us-east\"]";
-    assert_accepted(&scenario("settle = \"10m\"", other_region, &format!("{other_monitor}{one_outage}{dns_fault}")));
+    assert_accepted(&scenario(
+        "settle = \"10m\"",
+        other_region,
+        &format!("{other_monitor}{one_outage}{dns_fault}"),
+    ));
 
     let clock_rewind = "[[faults]]\nkind = \"control_clock\"\nat = \"5m\"\nby = \"-30m\"\n";
     assert_rejected(&scenario("settle = \"20m\"", "", clock_rewind), "settle must be at least 31m");
     let short_run = "settle = \"10m\"\nduration = \"8m\"";
-    assert_rejected(&scenario(short_run, "", &one_outage), "settle must be at most what `duration` leaves");
+    assert_rejected(
+        &scenario(short_run, "", &one_outage),
+        "settle must be at most what `duration` leaves",
+    );
     assert_accepted(&scenario("duration = \"8m\"", "", &one_outage));
 }
 

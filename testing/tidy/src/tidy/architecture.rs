@@ -56,9 +56,10 @@ fn expand_braces(word: &str) -> Vec<String> {
         .split_once('{')
         .and_then(|(head, rest)| rest.split_once('}').map(|(options, tail)| (head, options, tail)));
     match parts {
-        Some((head, options, tail)) => {
-            options.split(',').flat_map(|option| expand_braces(&format!("{head}{option}{tail}"))).collect()
-        }
+        Some((head, options, tail)) => options
+            .split(',')
+            .flat_map(|option| expand_braces(&format!("{head}{option}{tail}")))
+            .collect(),
         None => vec![word.to_owned()],
     }
 }

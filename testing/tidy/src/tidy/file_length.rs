@@ -28,7 +28,11 @@ mod tests {
     fn reports_source_file_over_line_limit() {
         let at_limit = "x\n".repeat(800);
         let over_limit = "x\n".repeat(801);
-        let tree = Tree::from_files(&[("a.rs", &at_limit), ("b.rs", &over_limit), ("c.json", &over_limit)]);
+        let tree = Tree::from_files(&[
+            ("a.rs", &at_limit),
+            ("b.rs", &over_limit),
+            ("c.json", &over_limit),
+        ]);
         let paths: Vec<String> = check(&tree).into_iter().map(|finding| finding.path).collect();
         assert_eq!(paths, ["b.rs"]);
     }

@@ -8,7 +8,11 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     tree.with_extension("rs")
         .flat_map(|(path, text)| {
             text.lines().zip(1..).filter(|(line, _)| is_ignored(line)).map(move |(_, number)| {
-                Finding::at_line(path, number, "an ignored test: make it run, or make it a campaign")
+                Finding::at_line(
+                    path,
+                    number,
+                    "an ignored test: make it run, or make it a campaign",
+                )
             })
         })
         .collect()

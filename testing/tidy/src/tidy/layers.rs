@@ -78,8 +78,9 @@ fn check_crate(tree: &Tree, dir: &str, layers: Layers) -> Vec<Finding> {
 
     let is_missing = |name: &&&str| sources.iter().all(|source| source.top_module != **name);
     let missing = layers.iter().copied().flatten().filter(is_missing);
-    findings
-        .extend(missing.map(|name| Finding::for_path(dir, format!("`{name}` has a layer but no file"))));
+    findings.extend(
+        missing.map(|name| Finding::for_path(dir, format!("`{name}` has a layer but no file"))),
+    );
     findings
 }
 
@@ -94,7 +95,9 @@ fn library_sources<'a>(tree: &'a Tree, dir: &'a str) -> Vec<SourceFile<'a>> {
             let top_module = module.split('/').next()?;
             Some(SourceFile { path, text, top_module, depth: module.split('/').count() })
         })
-        .filter(|source| !matches!(source.top_module, "lib" | "main") && !is_binary_module(source.top_module))
+        .filter(|source| {
+            !matches!(source.top_module, "lib" | "main") && !is_binary_module(source.top_module)
+        })
         .collect()
 }
 
@@ -110,11 +113,18 @@ fn exported_macros<'a>(sources: &[SourceFile<'a>]) -> BTreeMap<&'a str, &'a str>
     macros
 }
 
-fn check_file(source: &SourceFile<'_>, layers: Layers, macros: &BTreeMap<&str, &str>) -> Vec<Finding> {
+fn check_file(
+    source: &SourceFile<'_>,
+    layers: Layers,
+    macros: &BTreeMap<&str, &str>,
+) -> Vec<Finding> {
     let SourceFile { path, text, top_module, depth } = *source;
     let layer_index = |name: &str| layers.iter().position(|layer| layer.contains(&name));
     let Some(file_layer) = layer_index(top_module) else {
-        return vec![Finding::for_path(path, format!("`{top_module}` has no layer; add it to {}", file!()))];
+        return vec![Finding::for_path(
+            path,
+            format!("`{top_module}` has no layer; add it to {}", file!()),
+        )];
     };
     let imports = match root_paths(text, depth) {
         Ok(imports) => imports,
@@ -142,7 +152,10 @@ mod tests {
         let empty = ["src/clock.rs", "src/store/mod.rs", "src/api/mod.rs", "src/tasks.rs"];
         let tree = Tree::from_files(&[&empty.map(|path| (path, "")), files].concat());
         let findings = check_crate(&tree, "src", &[&["clock"], &["store"], &["api", "tasks"]]);
-        findings.iter().map(|finding| format!("{}:{}: {}", finding.path, finding.line, finding.message)).collect()
+        findings
+            .iter()
+            .map(|finding| format!("{}:{}: {}", finding.path, finding.line, finding.message))
+            .collect()
     }
 
     #[test]
@@ -201,8 +214,12 @@ mod tests {
     #[test]
     fn reports_unlisted_and_missing_modules() {
         let findings = check_files(&[("src/mail/send.rs", "")]);
-        assert!(matches!(&findings[..], [message] if message.contains("`mail` has no layer")), "{findings:?}");
-        let findings = check_crate(&Tree::from_files(&[("src/clock.rs", "")]), "src", &[&["clock", "mail"]]);
+        assert!(
+            matches!(&findings[..], [message] if message.contains("`mail` has no layer")),
+            "{findings:?}"
+        );
+        let findings =
+            check_crate(&Tree::from_files(&[("src/clock.rs", "")]), "src", &[&["clock", "mail"]]);
         assert_eq!(findings, [Finding::for_path("src", "`mail` has a layer but no file")]);
     }
 }

@@ -17,12 +17,18 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
             let file_anchors = anchors.get(file.as_str());
             let problem = if !file.is_empty() && !tree.exists(&file) {
                 "leads nowhere".to_owned()
-            } else if !anchor.is_empty() && file_anchors.is_some_and(|known| !known.contains(anchor)) {
+            } else if !anchor.is_empty()
+                && file_anchors.is_some_and(|known| !known.contains(anchor))
+            {
                 format!("names no heading of {file}")
             } else {
                 continue;
             };
-            findings.push(Finding::at_line(page, line, format!("the link to `{target}` {problem}")));
+            findings.push(Finding::at_line(
+                page,
+                line,
+                format!("the link to `{target}` {problem}"),
+            ));
         }
     }
     findings

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use super::promql::extract_metrics;
-use super::reference::{section, list_terms};
+use super::reference::{list_terms, section};
 use super::{Finding, Tree};
 
 const METRICS_REFERENCE: &str = "docs/reference/metrics.md";
@@ -32,8 +32,13 @@ const HISTOGRAM_SUFFIXES: [&str; 3] = ["_bucket", "_sum", "_count"];
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = check_queries(tree);
     for (title, paths) in EXPORTERS {
-        let listed = documented_metrics(section(tree.contents(METRICS_REFERENCE).unwrap_or_default(), title));
-        let files = tree.files_under("").filter(|(path, _)| paths.iter().any(|prefix| path.starts_with(prefix)));
+        let listed = documented_metrics(section(
+            tree.contents(METRICS_REFERENCE).unwrap_or_default(),
+            title,
+        ));
+        let files = tree
+            .files_under("")
+            .filter(|(path, _)| paths.iter().any(|prefix| path.starts_with(prefix)));
         let exported: BTreeSet<&str> = files.flat_map(|(_, code)| exported_metrics(code)).collect();
         findings.extend(listed.symmetric_difference(&exported).map(|name| {
             let problem = if listed.contains(name) { "has the unknown metric" } else { "lacks" };
@@ -52,8 +57,10 @@ fn exported_metrics(code: &str) -> impl Iterator<Item = &str> {
 }
 
 fn check_queries(tree: &Tree) -> Vec<Finding> {
-    let query_files: Vec<(&str, &str)> = QUERY_DIRS.iter().flat_map(|dir| tree.files_under(dir)).collect();
-    let mut known: BTreeSet<&str> = tree.contents(METRICS_REFERENCE).map(documented_metrics).unwrap_or_default();
+    let query_files: Vec<(&str, &str)> =
+        QUERY_DIRS.iter().flat_map(|dir| tree.files_under(dir)).collect();
+    let mut known: BTreeSet<&str> =
+        tree.contents(METRICS_REFERENCE).map(documented_metrics).unwrap_or_default();
     known.extend(
         query_files
             .iter()
@@ -69,7 +76,13 @@ fn check_queries(tree: &Tree) -> Vec<Finding> {
             let unknown: Vec<Finding> = extract_metrics(&expression)
                 .into_iter()
                 .filter(|name| !is_known(name, &known))
-                .map(|name| Finding::at_line(path, number, format!("`{name}` is not in {METRICS_REFERENCE}")))
+                .map(|name| {
+                    Finding::at_line(
+                        path,
+                        number,
+                        format!("`{name}` is not in {METRICS_REFERENCE}"),
+                    )
+                })
                 .collect();
             unknown
         })
@@ -78,7 +91,8 @@ fn check_queries(tree: &Tree) -> Vec<Finding> {
 
 fn is_known(name: &str, known: &BTreeSet<&str>) -> bool {
     let bases = HISTOGRAM_SUFFIXES.iter().filter_map(|suffix| name.strip_suffix(suffix));
-    BUILT_IN_METRICS.contains(&name) || std::iter::once(name).chain(bases).any(|name| known.contains(name))
+    BUILT_IN_METRICS.contains(&name)
+        || std::iter::once(name).chain(bases).any(|name| known.contains(name))
 }
 
 fn documented_metrics(page: &str) -> BTreeSet<&str> {
@@ -157,7 +171,8 @@ mod tests {
         let page = "# Metrics\n\n## Agent\n- `agent_up{lane}`, `agent_gone`: not `agent_new`\n";
         let code = r#"gauge("agent_up", "lane"); gauge("agent_new"); #[cfg(test)] "agent_test""#;
         let tree = Tree::from_files(&[(METRICS_REFERENCE, page), ("agent/src/metrics.rs", code)]);
-        let messages: Vec<String> = check(&tree).into_iter().map(|finding| finding.message).collect();
+        let messages: Vec<String> =
+            check(&tree).into_iter().map(|finding| finding.message).collect();
         assert_eq!(
             messages,
             ["Agent has the unknown metric `agent_gone`", "Agent lacks `agent_new`"]

@@ -29,13 +29,18 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
 /// rolling upgrade.
 fn check_backward_compatible(tree: &Tree) -> Vec<Finding> {
     let [_, folder] = BACKEND_DIRS;
-    let new_migrations =
-        migration_names(tree, folder).into_iter().skip(ROLLING_UPGRADE_BASELINE).map(|name| format!("{folder}/{name}"));
+    let new_migrations = migration_names(tree, folder)
+        .into_iter()
+        .skip(ROLLING_UPGRADE_BASELINE)
+        .map(|name| format!("{folder}/{name}"));
     new_migrations
         .filter(|path| {
-            !path.ends_with("_compatible.sql") || tree.contents(path).is_some_and(is_breaking_change)
+            !path.ends_with("_compatible.sql")
+                || tree.contents(path).is_some_and(is_breaking_change)
         })
-        .map(|path| Finding::for_path(&path, "must only add to the schema, and end in _compatible.sql"))
+        .map(|path| {
+            Finding::for_path(&path, "must only add to the schema, and end in _compatible.sql")
+        })
         .collect()
 }
 
@@ -46,7 +51,8 @@ fn is_breaking_change(sql: &str) -> bool {
         let contains = |keywords: &str| statement.contains(keywords);
         let modifies_existing = [" DROP ", " RENAME ", " ALTER COLUMN "].into_iter().any(contains);
         contains("DROP TABLE")
-            || (contains("ALTER TABLE") && (modifies_existing || (contains("NOT NULL") && !contains("DEFAULT"))))
+            || (contains("ALTER TABLE")
+                && (modifies_existing || (contains("NOT NULL") && !contains("DEFAULT"))))
     })
 }
 
@@ -64,9 +70,13 @@ fn check_backends_match(tree: &Tree) -> Vec<Finding> {
     let find_missing = |present: &BTreeSet<&str>, expected: &BTreeSet<&str>, dir: &str| {
         let paths: Vec<String> =
             expected.difference(present).map(|name| format!("{dir}/{name}")).collect();
-        paths.into_iter().map(|path| Finding::for_path(&path, "is missing: the other back end has it"))
+        paths
+            .into_iter()
+            .map(|path| Finding::for_path(&path, "is missing: the other back end has it"))
     };
-    find_missing(&sqlite, &postgres, sqlite_dir).chain(find_missing(&postgres, &sqlite, postgres_dir)).collect()
+    find_missing(&sqlite, &postgres, sqlite_dir)
+        .chain(find_missing(&postgres, &sqlite, postgres_dir))
+        .collect()
 }
 
 /// Checks that migrations are numbered consecutively from 0001, which catches two branches adding
@@ -84,7 +94,10 @@ fn check_numbers(tree: &Tree, dir: &str) -> Vec<Finding> {
 
 fn check_released(tree: &Tree) -> Vec<Finding> {
     let Some(list) = tree.contents(CHECKSUMS_FILE) else {
-        return vec![Finding::for_path(CHECKSUMS_FILE, "is missing: it lists the released migrations")];
+        return vec![Finding::for_path(
+            CHECKSUMS_FILE,
+            "is missing: it lists the released migrations",
+        )];
     };
     list.lines()
         .zip(1..)
@@ -100,10 +113,12 @@ fn check_released(tree: &Tree) -> Vec<Finding> {
             let path = format!("migrations/{name}");
             match tree.contents(&path) {
                 None => Some(Finding::for_path(&path, "was released and is gone")),
-                Some(text) if hex::encode(Sha256::digest(text)) != checksum => Some(Finding::for_path(
-                    &path,
-                    "was released and must not change; add a migration instead",
-                )),
+                Some(text) if hex::encode(Sha256::digest(text)) != checksum => {
+                    Some(Finding::for_path(
+                        &path,
+                        "was released and must not change; add a migration instead",
+                    ))
+                }
                 Some(_) => None,
             }
         })
@@ -121,8 +136,9 @@ mod tests {
 
     #[test]
     fn reports_backward_incompatible_migration() {
-        let earlier: Vec<String> =
-            (1..=ROLLING_UPGRADE_BASELINE).map(|n| format!("migrations/postgres/{n:04}_a.sql")).collect();
+        let earlier: Vec<String> = (1..=ROLLING_UPGRADE_BASELINE)
+            .map(|n| format!("migrations/postgres/{n:04}_a.sql"))
+            .collect();
         for (name, sql, expected_count) in [
             (
                 "a_compatible",
@@ -137,24 +153,37 @@ mod tests {
             let mut files: Vec<(&str, &str)> =
                 earlier.iter().map(|file| (&**file, "DROP TABLE t;")).collect();
             files.push((&path, sql));
-            assert_eq!(check_backward_compatible(&Tree::from_files(&files)).len(), expected_count, "{sql}");
+            assert_eq!(
+                check_backward_compatible(&Tree::from_files(&files)).len(),
+                expected_count,
+                "{sql}"
+            );
         }
     }
 
     #[test]
     fn reports_missing_checksums_file() {
         let findings = check(&Tree::from_files(&[]));
-        assert_eq!(findings.iter().map(|finding| &finding.path).collect::<Vec<_>>(), [CHECKSUMS_FILE]);
+        assert_eq!(
+            findings.iter().map(|finding| &finding.path).collect::<Vec<_>>(),
+            [CHECKSUMS_FILE]
+        );
     }
 
     #[test]
     fn reports_migration_missing_from_one_backend() {
         assert_eq!(
-            reported_paths(&[("migrations/sqlite/0001_a.sql", ""), ("migrations/postgres/0001_a.sql", "")]),
+            reported_paths(&[
+                ("migrations/sqlite/0001_a.sql", ""),
+                ("migrations/postgres/0001_a.sql", "")
+            ]),
             [""; 0]
         );
         assert_eq!(
-            reported_paths(&[("migrations/sqlite/0001_a.sql", ""), ("migrations/postgres/0001_b.sql", "")]),
+            reported_paths(&[
+                ("migrations/sqlite/0001_a.sql", ""),
+                ("migrations/postgres/0001_b.sql", "")
+            ]),
             ["migrations/sqlite/0001_b.sql", "migrations/postgres/0001_a.sql"]
         );
     }
@@ -174,8 +203,14 @@ mod tests {
             "# released\n{}  sqlite/0001_a.sql\n",
             hex::encode(Sha256::digest("select 1;"))
         );
-        assert_eq!(reported_paths(&[(sqlite, "select 1;"), (postgres, ""), (CHECKSUMS_FILE, &list)]), [""; 0]);
-        assert_eq!(reported_paths(&[(sqlite, "select 2;"), (postgres, ""), (CHECKSUMS_FILE, &list)]), [sqlite]);
+        assert_eq!(
+            reported_paths(&[(sqlite, "select 1;"), (postgres, ""), (CHECKSUMS_FILE, &list)]),
+            [""; 0]
+        );
+        assert_eq!(
+            reported_paths(&[(sqlite, "select 2;"), (postgres, ""), (CHECKSUMS_FILE, &list)]),
+            [sqlite]
+        );
         assert_eq!(reported_paths(&[(CHECKSUMS_FILE, &list)]), [sqlite]);
         assert_eq!(reported_paths(&[(CHECKSUMS_FILE, "abc\n")]), [CHECKSUMS_FILE]);
     }

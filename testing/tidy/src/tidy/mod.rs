@@ -86,7 +86,9 @@ impl fmt::Display for Finding {
 pub(crate) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings: Vec<Finding> = RULES
         .iter()
-        .flat_map(|(rule, check)| check(tree).into_iter().map(|finding| Finding { rule, ..finding }))
+        .flat_map(|(rule, check)| {
+            check(tree).into_iter().map(|finding| Finding { rule, ..finding })
+        })
         .collect();
     findings.sort();
     findings
@@ -105,7 +107,8 @@ mod tests {
         let messages: Vec<String> = check(&tree).iter().map(ToString::to_string).collect();
         assert_eq!(messages.len(), 1, "{messages:?}");
         assert!(
-            messages[0].starts_with("agent/src/utils.rs: ") && messages[0].ends_with("[file-names]"),
+            messages[0].starts_with("agent/src/utils.rs: ")
+                && messages[0].ends_with("[file-names]"),
             "{messages:?}"
         );
     }

@@ -22,7 +22,8 @@ const KEYWORDS: [&str; 14] = [
 ];
 const MORE_KEYWORDS: [&str; 2] = ["unless", "without"];
 /// Keywords that are followed by a parenthesised list of labels.
-const LABEL_LIST_KEYWORDS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
+const LABEL_LIST_KEYWORDS: [&str; 6] =
+    ["by", "without", "on", "ignoring", "group_left", "group_right"];
 
 /// Returns the metric names in `expression` in order of appearance, including duplicates.
 pub(super) fn extract_metrics(expression: &str) -> Vec<&str> {

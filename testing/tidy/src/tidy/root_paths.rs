@@ -57,7 +57,11 @@ fn scan_quoted(literal: &str, line: usize, depth: usize, paths: &mut Vec<RootPat
 
 /// Scans the rest of a path that has reached a module `depth` levels below the root. Returns the
 /// unconsumed tokens.
-fn scan_path_tail<'a>(tokens: &'a [TokenTree], depth: usize, paths: &mut Vec<RootPath>) -> &'a [TokenTree] {
+fn scan_path_tail<'a>(
+    tokens: &'a [TokenTree],
+    depth: usize,
+    paths: &mut Vec<RootPath>,
+) -> &'a [TokenTree] {
     match tokens {
         [TokenTree::Punct(first), TokenTree::Punct(second), after @ ..]
             if first.as_char() == ':' && second.as_char() == ':' =>

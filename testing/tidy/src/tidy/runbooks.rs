@@ -18,7 +18,9 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
         !has_section(name) || !alerts.lines().any(|line| line.trim() == link)
     });
     let message = |name: &str| format!("{name} has no section in {PAGE}, or no link to it");
-    undocumented.map(|(name, number)| Finding::at_line(ALERTS_FILE, number, message(name))).collect()
+    undocumented
+        .map(|(name, number)| Finding::at_line(ALERTS_FILE, number, message(name)))
+        .collect()
 }
 
 #[cfg(test)]
@@ -29,7 +31,8 @@ mod tests {
     fn reports_alert_without_runbook() {
         let rules =
             "- alert: A\n  runbook: docs/alerts.md#a\n- alert: B\n  runbook: docs/alerts.md#b\n";
-        let tree = Tree::from_files(&[(ALERTS_FILE, rules), (PAGE, "# Alerts\n\n## A\n\nDo this.\n")]);
+        let tree =
+            Tree::from_files(&[(ALERTS_FILE, rules), (PAGE, "# Alerts\n\n## A\n\nDo this.\n")]);
         let lines: Vec<usize> = check(&tree).into_iter().map(|finding| finding.line).collect();
         assert_eq!(lines, [3]);
     }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::reference::{section, list_terms};
+use super::reference::{list_terms, section};
 use super::{Finding, Tree};
 
 const PAGE: &str = "docs/reference/settings.md";

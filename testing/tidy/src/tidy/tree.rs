@@ -90,7 +90,10 @@ impl Tree {
 
     /// Iterates over the paths and contents of the files under `dir`, in path order. An empty `dir`
     /// means the root.
-    pub(super) fn files_under<'a>(&'a self, dir: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    pub(super) fn files_under<'a>(
+        &'a self,
+        dir: &'a str,
+    ) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.files
             .iter()
             .filter(move |(path, _)| dir.is_empty() || is_under(path, dir))
@@ -133,6 +136,9 @@ mod tests {
     #[test]
     fn directory_filter_ignores_siblings_with_same_prefix() {
         let tree = Tree::from_files(&[("agent/a.rs", ""), ("agents/b.rs", "")]);
-        assert_eq!(tree.files_under("agent").map(|(path, _)| path).collect::<Vec<_>>(), ["agent/a.rs"]);
+        assert_eq!(
+            tree.files_under("agent").map(|(path, _)| path).collect::<Vec<_>>(),
+            ["agent/a.rs"]
+        );
     }
 }

@@ -1,7 +1,9 @@
 //! Tests for concurrency limits, the slow quota and the per-tick start limit.
 
 use super::*;
-use crate::limits::{INITIAL_STARTS_PER_TICK, MIN_STARTS_PER_TICK, MAX_STARTS_PER_TICK, TARGET_TICK_US};
+use crate::limits::{
+    INITIAL_STARTS_PER_TICK, MAX_STARTS_PER_TICK, MIN_STARTS_PER_TICK, TARGET_TICK_US,
+};
 use std::cmp::Reverse;
 
 /// Creates `count` assignments, each with its own host, spread evenly over `interval_ms`.
@@ -68,7 +70,10 @@ fn hung_targets_do_not_delay_healthy_targets() {
     const COUNT: i64 = 10_000;
     const INTERVAL: i64 = 10_000;
     let hangs = |monitor: i64| monitor % 20 == 7;
-    let mut sim = Simulation::new(ConcurrencyLimits { in_flight: 2_000, per_target: 500 }, staggered_assignments(COUNT, INTERVAL));
+    let mut sim = Simulation::new(
+        ConcurrencyLimits { in_flight: 2_000, per_target: 500 },
+        staggered_assignments(COUNT, INTERVAL),
+    );
     sim.run_until(3 * INTERVAL, |due| if hangs(monitor_index(due)) { INTERVAL } else { 2 });
 
     let healthy = sim.started.iter().filter(|(monitor, _)| !hangs(*monitor));
@@ -82,7 +87,10 @@ fn slow_quota_protects_healthy_monitors_when_half_hang() {
     const COUNT: i64 = 1_000;
     const INTERVAL: i64 = 10_000;
     let hangs = |monitor: i64| monitor % 2 == 0;
-    let mut sim = Simulation::new(ConcurrencyLimits { in_flight: 200, per_target: 50 }, staggered_assignments(COUNT, INTERVAL));
+    let mut sim = Simulation::new(
+        ConcurrencyLimits { in_flight: 200, per_target: 50 },
+        staggered_assignments(COUNT, INTERVAL),
+    );
     let duration_ms = |due: &DueCheck<()>| if hangs(monitor_index(due)) { INTERVAL } else { 5 };
     sim.run_until(6 * INTERVAL, duration_ms);
     sim.started.clear();
@@ -101,7 +109,10 @@ fn slow_quota_protects_healthy_monitors_when_half_hang() {
         *starts_by_monitor.entry(*monitor).or_default() += 1;
     }
     assert_eq!(starts_by_monitor.len(), 500, "every one gets its turn");
-    assert!(starts_by_monitor.values().all(|count| (1..=3).contains(count)), "{starts_by_monitor:?}");
+    assert!(
+        starts_by_monitor.values().all(|count| (1..=3).contains(count)),
+        "{starts_by_monitor:?}"
+    );
 }
 
 #[test]
@@ -110,12 +121,15 @@ fn per_target_limit_delays_only_that_target() {
         set.iter_mut().take(100).for_each(|assignment| assignment.target = "hung.example".into());
         set
     };
-    let mut sim =
-        Simulation::new(ConcurrencyLimits { in_flight: 1_000, per_target: 8 }, with_shared_host(staggered_assignments(200, 1_000)));
+    let mut sim = Simulation::new(
+        ConcurrencyLimits { in_flight: 1_000, per_target: 8 },
+        with_shared_host(staggered_assignments(200, 1_000)),
+    );
     let mut peak_in_flight = 0;
     for _ in 0..20_000 {
         sim.tick(|due| if monitor_index(due) < 100 { 1_000 } else { 3 });
-        let hung = sim.schedule.running.values().filter(|check| &*check.host == "hung.example").count();
+        let hung =
+            sim.schedule.running.values().filter(|check| &*check.host == "hung.example").count();
         peak_in_flight = peak_in_flight.max(hung);
         sim.now_ms += 1;
     }
@@ -123,8 +137,7 @@ fn per_target_limit_delays_only_that_target() {
     assert_eq!(peak_in_flight, 8);
     assert!(sim.started.iter().all(|(monitor, late)| *monitor < 100 || *late == 0));
     let mut starts_by_monitor: BTreeMap<i64, u32> = BTreeMap::new();
-    sim
-        .started
+    sim.started
         .iter()
         .filter(|(monitor, _)| *monitor < 100)
         .for_each(|(monitor, _)| *starts_by_monitor.entry(*monitor).or_default() += 1);
@@ -138,12 +151,22 @@ fn per_target_limit_delays_only_that_target() {
 fn parked_slot_starts_when_target_has_capacity() {
     let limits = ConcurrencyLimits { in_flight: 10, per_target: 1 };
     let mut schedule = Schedule::new(limits, ResumeState::default());
-    schedule.set_assignments(vec![test_assignment(1, 1, 60_000), test_assignment(4, 1, 60_000)], 0, i64::MAX, at(0));
+    schedule.set_assignments(
+        vec![test_assignment(1, 1, 60_000), test_assignment(4, 1, 60_000)],
+        0,
+        i64::MAX,
+        at(0),
+    );
     let (first, _) = drain(&mut schedule);
     assert_eq!(first.len(), 1, "both watch the same host");
     assert!(!schedule.is_throttled());
     // Replacing the assignment set must preserve both the running check and the parked slot.
-    schedule.set_assignments(vec![test_assignment(4, 1, 60_000), test_assignment(1, 1, 60_000)], 10, i64::MAX, at(10));
+    schedule.set_assignments(
+        vec![test_assignment(4, 1, 60_000), test_assignment(1, 1, 60_000)],
+        10,
+        i64::MAX,
+        at(10),
+    );
     assert!(drain(&mut schedule).0.is_empty());
     schedule.handle_finished(first[0].ticket, Outcome::Ok, at(20));
     let (second, _) = drain(&mut schedule);
@@ -225,7 +248,10 @@ impl SimulatedCpu {
 fn cpu_overload_sheds_evenly_and_keeps_ticks_short() {
     const COUNT: i64 = 1_000;
     // Schedule 2,000 checks per second on a core that can handle 1,000.
-    let sim = Simulation::new(ConcurrencyLimits { in_flight: 2_000, per_target: 500 }, staggered_assignments(COUNT, 500));
+    let sim = Simulation::new(
+        ConcurrencyLimits { in_flight: 2_000, per_target: 500 },
+        staggered_assignments(COUNT, 500),
+    );
     let mut cpu = SimulatedCpu { sim, cost_us: 1_000, now_us: 0, longest_tick_us: 0 };
     while cpu.now_us < 5_000_000 {
         cpu.tick();
@@ -257,7 +283,10 @@ fn cpu_overload_sheds_evenly_and_keeps_ticks_short() {
 
 #[test]
 fn checks_start_on_time_below_cpu_capacity() {
-    let sim = Simulation::new(ConcurrencyLimits { in_flight: 2_000, per_target: 500 }, staggered_assignments(1_000, 1_000));
+    let sim = Simulation::new(
+        ConcurrencyLimits { in_flight: 2_000, per_target: 500 },
+        staggered_assignments(1_000, 1_000),
+    );
     // Load the core to 80% of its capacity.
     let mut cpu = SimulatedCpu { sim, cost_us: 800, now_us: 0, longest_tick_us: 0 };
     while cpu.now_us < 20_000_000 {
@@ -269,9 +298,12 @@ fn checks_start_on_time_below_cpu_capacity() {
 
 #[test]
 fn start_limit_adapts_to_tick_duration() {
-    let simultaneous: Vec<_> =
-        staggered_assignments(1_000, 60_000).into_iter().map(|assignment| AssignedMonitor { anchor_ms: 0, ..assignment }).collect();
-    let mut sim = Simulation::new(ConcurrencyLimits { in_flight: 2_000, per_target: 500 }, simultaneous);
+    let simultaneous: Vec<_> = staggered_assignments(1_000, 60_000)
+        .into_iter()
+        .map(|assignment| AssignedMonitor { anchor_ms: 0, ..assignment })
+        .collect();
+    let mut sim =
+        Simulation::new(ConcurrencyLimits { in_flight: 2_000, per_target: 500 }, simultaneous);
     let mut tick = |elapsed_us| {
         let before = sim.started.len();
         sim.tick(|_| 1);

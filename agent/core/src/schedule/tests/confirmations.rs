@@ -61,7 +61,8 @@ fn confirmations_run_one_second_apart_until_success() {
     for success in [Outcome::Ok, Outcome::Degraded] {
         let mut recovering = failing_schedule(5);
         recovering.handle_confirmation(test_round(1, 1, 3), at(100)).expect("taken");
-        let starts = run_with_outcomes(&mut recovering, &[Outcome::Policy, success, Outcome::Fail], 100, 20);
+        let starts =
+            run_with_outcomes(&mut recovering, &[Outcome::Policy, success, Outcome::Fail], 100, 20);
         assert_eq!(starts.len(), 2, "{success:?}");
     }
 }
@@ -109,13 +110,20 @@ fn duplicate_expired_and_invalid_orders_are_rejected() {
     schedule.handle_confirmation(test_round(1, 1, 1), at(100)).expect("taken");
     assert_eq!(run_with_outcomes(&mut schedule, &[Outcome::Fail; 3], 100, 20).len(), 1);
 
-    let submit = |schedule: &mut Schedule<()>, order| schedule.handle_confirmation(order, at(2_000));
+    let submit =
+        |schedule: &mut Schedule<()>, order| schedule.handle_confirmation(order, at(2_000));
     assert_eq!(submit(&mut schedule, test_round(1, 1, 1)), Err(ConfirmationError::Known));
     let expired = ConfirmationRound { expires_ms: 2_000, ..test_round(2, 1, 1) };
     assert_eq!(submit(&mut schedule, expired), Err(ConfirmationError::Expired));
-    let early = ConfirmationRound { requested_at_ms: 2_001 + MAX_CONFIRMATION_SKEW_MS, ..test_round(2, 1, 1) };
+    let early = ConfirmationRound {
+        requested_at_ms: 2_001 + MAX_CONFIRMATION_SKEW_MS,
+        ..test_round(2, 1, 1)
+    };
     assert_eq!(submit(&mut schedule, early), Err(ConfirmationError::TooFar));
-    let endless = ConfirmationRound { expires_ms: 2_001 + 600 * SECOND + MAX_CONFIRMATION_SKEW_MS, ..test_round(2, 1, 1) };
+    let endless = ConfirmationRound {
+        expires_ms: 2_001 + 600 * SECOND + MAX_CONFIRMATION_SKEW_MS,
+        ..test_round(2, 1, 1)
+    };
     assert_eq!(submit(&mut schedule, endless), Err(ConfirmationError::TooFar));
     for failures in [0, 101, u32::MAX] {
         let order = test_round(2, 1, failures);
@@ -171,7 +179,12 @@ fn confirmations_interleave_with_scheduled_checks() {
 
 /// Drives the schedule until `end_ms`, failing each check after `timeout_ms`. Returns
 /// `(start time, confirmation index)` for each check.
-fn run_with_timeouts(schedule: &mut Schedule<()>, from: i64, end_ms: i64, timeout_ms: i64) -> Vec<(i64, u32)> {
+fn run_with_timeouts(
+    schedule: &mut Schedule<()>,
+    from: i64,
+    end_ms: i64,
+    timeout_ms: i64,
+) -> Vec<(i64, u32)> {
     let mut starts = Vec::new();
     let mut running: VecDeque<(i64, Ticket)> = VecDeque::new();
     for now in from..end_ms {
@@ -220,7 +233,8 @@ fn confirmation_overlaps_hung_scheduled_check() {
 
 #[test]
 fn confirmation_bypasses_queue_but_respects_limits() {
-    let set = || (1..=6).map(|monitor| test_assignment(monitor, 1, 60 * SECOND)).collect::<Vec<_>>();
+    let set =
+        || (1..=6).map(|monitor| test_assignment(monitor, 1, 60 * SECOND)).collect::<Vec<_>>();
     for (limits, blocking_index) in [
         (ConcurrencyLimits { in_flight: 2, per_target: 2 }, 0),
         // Monitors 1 and 4 have the same host.
@@ -243,12 +257,17 @@ fn confirmation_bypasses_queue_but_respects_limits() {
 #[test]
 fn throttled_confirmation_starts_first_in_next_tick() {
     let mut schedule = Schedule::new(limits(1_000), ResumeState::default());
-    let set =
-        (1..=100).map(|monitor| AssignedMonitor { target: monitor.to_string().into(), ..test_assignment(monitor, 1, 60_000) });
+    let set = (1..=100).map(|monitor| AssignedMonitor {
+        target: monitor.to_string().into(),
+        ..test_assignment(monitor, 1, 60_000)
+    });
     schedule.set_assignments(set.collect(), 0, i64::MAX, at(0));
     let (started, _) = drain(&mut schedule);
-    let queued_monitor = (1..=100).find(|monitor| started.iter().all(|due| due.monitor.as_u128() != *monitor));
-    schedule.handle_confirmation(test_round(1, queued_monitor.expect("not all at once"), 1), at(1)).expect("taken");
+    let queued_monitor =
+        (1..=100).find(|monitor| started.iter().all(|due| due.monitor.as_u128() != *monitor));
+    schedule
+        .handle_confirmation(test_round(1, queued_monitor.expect("not all at once"), 1), at(1))
+        .expect("taken");
     assert!(drain(&mut schedule).0.is_empty());
     assert!(schedule.is_throttled());
     schedule.handle_timeout(at(2));
@@ -257,7 +276,8 @@ fn throttled_confirmation_starts_first_in_next_tick() {
 
 #[test]
 fn round_is_cancelled_when_assignment_ends() {
-    let assignments = |revision| vec![test_assignment(1, revision, 60_000), test_assignment(2, 1, 60_000)];
+    let assignments =
+        |revision| vec![test_assignment(1, revision, 60_000), test_assignment(2, 1, 60_000)];
     for (set, set_expires, should_continue) in [
         (assignments(1), false, true),
         (assignments(2), false, false),
@@ -290,13 +310,20 @@ fn round_is_cancelled_when_assignment_ends() {
 fn round_limit_rejects_new_orders_but_allows_replacement() {
     let mut schedule = Schedule::new(limits(1_000), ResumeState::default());
     let limit = MAX_ACTIVE_CONFIRMATIONS as u128;
-    schedule.set_assignments((1..=limit + 1).map(|monitor| test_assignment(monitor, 1, 60_000)).collect(), 0, i64::MAX, at(0));
+    schedule.set_assignments(
+        (1..=limit + 1).map(|monitor| test_assignment(monitor, 1, 60_000)).collect(),
+        0,
+        i64::MAX,
+        at(0),
+    );
     for monitor in 1..=limit {
         schedule.handle_confirmation(test_round(monitor, monitor, 5), at(1)).expect("taken");
     }
     let result = schedule.handle_confirmation(test_round(7_000, limit + 1, 5), at(1));
     assert_eq!(result, Err(ConfirmationError::Full));
-    schedule.handle_confirmation(test_round(7_001, 1, 5), at(1)).expect("in the place of the older one");
+    schedule
+        .handle_confirmation(test_round(7_001, 1, 5), at(1))
+        .expect("in the place of the older one");
 }
 
 #[test]
@@ -306,7 +333,10 @@ fn abandoned_confirmation_counts_as_failure_without_missed_slot() {
     for index in 1..=2 {
         schedule.handle_timeout(at(100 + (i64::from(index) - 1) * 1_010));
         let (started, missed) = drain(&mut schedule);
-        assert_eq!((started[0].confirmation.map(|check| check.index), missed.len()), (Some(index), 0));
+        assert_eq!(
+            (started[0].confirmation.map(|check| check.index), missed.len()),
+            (Some(index), 0)
+        );
         let now = at(110 + (i64::from(index) - 1) * 1_010);
         schedule.handle_abandoned(started[0].ticket, MissedReason::Overload, now);
     }
@@ -349,8 +379,17 @@ impl ConfirmationModel {
         self.last_order = Some(order);
         if schedule.handle_confirmation(order, now).is_ok() {
             prop_assert!((1..=100).contains(&order.max_failures) && now_ms < order.expires_ms);
-            let accepted = AcceptedOrder { order, checks: 0, last_activity_ms: None, finished_checks: 0, is_finished: false };
-            prop_assert!(self.accepted.insert(order.id, accepted).is_none(), "{order:?} taken twice");
+            let accepted = AcceptedOrder {
+                order,
+                checks: 0,
+                last_activity_ms: None,
+                finished_checks: 0,
+                is_finished: false,
+            };
+            prop_assert!(
+                self.accepted.insert(order.id, accepted).is_none(),
+                "{order:?} taken twice"
+            );
         }
         Ok(())
     }
@@ -367,13 +406,19 @@ impl ConfirmationModel {
         prop_assert!(!accepted.is_finished, "{order:?} goes on after its end");
         prop_assert_eq!((due.monitor, due.revision), (order.monitor, order.revision));
         prop_assert_eq!(assignment.map(|assignment| assignment.revision), Some(order.revision));
-        prop_assert!((order.requested_at_ms..order.expires_ms).contains(&now_ms), "out of its time");
+        prop_assert!(
+            (order.requested_at_ms..order.expires_ms).contains(&now_ms),
+            "out of its time"
+        );
 
         accepted.checks += 1;
         prop_assert_eq!(check.index, accepted.checks);
         prop_assert!(accepted.checks <= order.max_failures);
         if let Some(previous_ms) = accepted.last_activity_ms.replace(now_ms) {
-            prop_assert!(now_ms - previous_ms >= SECOND || now_ms < previous_ms, "{previous_ms} to {now_ms}");
+            prop_assert!(
+                now_ms - previous_ms >= SECOND || now_ms < previous_ms,
+                "{previous_ms} to {now_ms}"
+            );
         }
         prop_assert_eq!(Some(due.slot), assignment.map(|assignment| assignment.slot_at(now_ms)));
         Ok(())
@@ -386,7 +431,8 @@ impl ConfirmationModel {
             if due.confirmation.is_some_and(|check| check.index == accepted.checks) {
                 accepted.last_activity_ms = Some(now_ms);
             }
-            accepted.is_finished |= succeeded || accepted.finished_checks >= accepted.order.max_failures;
+            accepted.is_finished |=
+                succeeded || accepted.finished_checks >= accepted.order.max_failures;
         }
     }
 }

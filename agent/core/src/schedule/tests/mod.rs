@@ -1,8 +1,8 @@
 //! Example-based and property tests for the schedule.
 
 mod admission;
-mod properties;
 mod confirmations;
+mod properties;
 mod time;
 
 use super::*;
@@ -45,7 +45,11 @@ fn drain(schedule: &mut Schedule<()>) -> (Vec<DueCheck<()>>, Vec<MissedRange>) {
 }
 
 /// Advances the schedule in 10 ms steps, completing every check immediately.
-fn run_for(schedule: &mut Schedule<()>, start_ms: i64, duration_ms: i64) -> (Vec<i64>, Vec<MissedRange>) {
+fn run_for(
+    schedule: &mut Schedule<()>,
+    start_ms: i64,
+    duration_ms: i64,
+) -> (Vec<i64>, Vec<MissedRange>) {
     let mut slots = vec![];
     let mut misses = vec![];
     for step in 0..=duration_ms / 10 {
@@ -83,7 +87,12 @@ fn due_slots_start_and_advance_complete_through() {
 #[test]
 fn hung_check_does_not_affect_other_monitors() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
-    schedule.set_assignments(vec![test_assignment(1, 1, 1_000), test_assignment(2, 1, 1_000)], 0, i64::MAX, at(0));
+    schedule.set_assignments(
+        vec![test_assignment(1, 1, 1_000), test_assignment(2, 1, 1_000)],
+        0,
+        i64::MAX,
+        at(0),
+    );
     let (started, _) = drain(&mut schedule);
     let hung = started.iter().find(|due| due.monitor == Uuid::from_u128(1)).expect("both start");
     let other = started.iter().find(|due| due.ticket != hung.ticket).expect("both start");
@@ -91,7 +100,8 @@ fn hung_check_does_not_affect_other_monitors() {
 
     let (slots, missed) = run_for(&mut schedule, 1_000, 2_400);
     assert_eq!(slots, [1, 2, 3], "the other monitor runs on");
-    let ranges: Vec<_> = missed.iter().map(|range| (range.first, range.last, range.reason)).collect();
+    let ranges: Vec<_> =
+        missed.iter().map(|range| (range.first, range.last, range.reason)).collect();
     assert_eq!(ranges, [(1, 1, MissedReason::Overload), (2, 2, MissedReason::Overload)]);
 
     schedule.handle_finished(hung.ticket, Outcome::Ok, at(3_450));
@@ -102,7 +112,12 @@ fn hung_check_does_not_affect_other_monitors() {
 #[test]
 fn overload_is_shared_fairly_between_monitors() {
     let mut schedule = Schedule::new(limits(2), ResumeState::default());
-    schedule.set_assignments((1..=10).map(|id| test_assignment(id, 1, 1_000)).collect(), 0, i64::MAX, at(0));
+    schedule.set_assignments(
+        (1..=10).map(|id| test_assignment(id, 1, 1_000)).collect(),
+        0,
+        i64::MAX,
+        at(0),
+    );
     let mut running: VecDeque<DueCheck<()>> = VecDeque::new();
     let mut starts_by_monitor: BTreeMap<Uuid, u32> = BTreeMap::new();
     for ms in (0..10_000).step_by(250) {
@@ -127,13 +142,22 @@ fn overload_is_shared_fairly_between_monitors() {
 #[test]
 fn checks_are_rate_limited_after_suspend() {
     let mut schedule = Schedule::new(limits(1_000), ResumeState::default());
-    schedule.set_assignments((0..500).map(|id| test_assignment(id, 1, 60_000)).collect(), 0, i64::MAX, at(0));
+    schedule.set_assignments(
+        (0..500).map(|id| test_assignment(id, 1, 60_000)).collect(),
+        0,
+        i64::MAX,
+        at(0),
+    );
     run_for(&mut schedule, 0, 100);
 
     schedule.handle_timeout(at(10 * 60_000 + 30_000));
     let (started, missed) = drain(&mut schedule);
     assert!(started.len() <= 2, "{} at once", started.len());
-    assert!(missed.iter().all(|range| (range.first, range.last, range.reason) == (1, 9, MissedReason::Suspend)));
+    assert!(
+        missed
+            .iter()
+            .all(|range| (range.first, range.last, range.reason) == (1, 9, MissedReason::Suspend))
+    );
     assert_eq!(missed.len(), 500);
 
     let (slots, missed) = run_for(&mut schedule, 10 * 60_000 + 30_010, 20_000);
@@ -177,7 +201,8 @@ fn restart_reports_slots_missed_while_stopped() {
     schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 9_200, i64::MAX, at(9_200));
     let (started, missed) = drain(&mut schedule);
     assert!(started.is_empty(), "slot 9 is sealed");
-    let ranges: Vec<_> = missed.iter().map(|range| (range.first, range.last, range.reason)).collect();
+    let ranges: Vec<_> =
+        missed.iter().map(|range| (range.first, range.last, range.reason)).collect();
     assert_eq!(ranges, [(5, 5, MissedReason::Stopped), (7, 8, MissedReason::Stopped)]);
     assert_eq!(schedule.complete_through(i64::MAX), Some(9_200));
 }
@@ -185,7 +210,12 @@ fn restart_reports_slots_missed_while_stopped() {
 #[test]
 fn stop_reports_unfinished_slots_as_missed() {
     let mut schedule = Schedule::new(limits(1), ResumeState::default());
-    schedule.set_assignments(vec![test_assignment(1, 1, 1_000), test_assignment(2, 1, 1_000)], 0, i64::MAX, at(0));
+    schedule.set_assignments(
+        vec![test_assignment(1, 1, 1_000), test_assignment(2, 1, 1_000)],
+        0,
+        i64::MAX,
+        at(0),
+    );
     let (started, _) = drain(&mut schedule);
     schedule.stop();
     schedule.handle_abandoned(started[0].ticket, MissedReason::Stopped, at(10));

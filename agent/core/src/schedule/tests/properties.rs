@@ -85,8 +85,11 @@ impl Model {
         let (started, missed) = drain(&mut self.schedule);
         for due in started {
             let series = (due.monitor, due.revision);
-            let concurrent: Vec<_> =
-                self.running.iter().filter(|(check, _)| (check.monitor, check.revision) == series).collect();
+            let concurrent: Vec<_> = self
+                .running
+                .iter()
+                .filter(|(check, _)| (check.monitor, check.revision) == series)
+                .collect();
             if due.confirmation.is_some() {
                 let hangs = |check: &&(DueCheck<()>, i64)| self.now.boot_ms - check.1 >= 1_000;
                 prop_assert!(concurrent.len() <= 1 && concurrent.iter().all(hangs));
@@ -139,7 +142,8 @@ impl Model {
         let now_ms = self.now.control_ms;
         let mut next = BTreeMap::new();
         for (monitor, seconds) in monitors {
-            let unchanged = if bump_revision { None } else { self.assignments.get(monitor).cloned() };
+            let unchanged =
+                if bump_revision { None } else { self.assignments.get(monitor).cloned() };
             let new_assignment = || {
                 let mut assignment = test_assignment(*monitor, self.revision, seconds * 1_000);
                 assignment.first_slot = last_slot_before_handover(&assignment, now_ms) + 1;
@@ -149,7 +153,11 @@ impl Model {
         }
 
         for (monitor, old) in std::mem::replace(&mut self.assignments, next) {
-            if self.assignments.get(&monitor).is_none_or(|assignment| assignment.revision != old.revision) {
+            if self
+                .assignments
+                .get(&monitor)
+                .is_none_or(|assignment| assignment.revision != old.revision)
+            {
                 let last = last_slot_before_handover(&old, now_ms);
                 self.retired.push((old, last));
             }
@@ -175,7 +183,9 @@ impl Model {
         // are brought forward.
         let retired = self.retired.iter().map(|(retired, _)| retired);
         let latest: BTreeMap<_, _> = (self.assignments.values().chain(retired))
-            .map(|assignment| ((assignment.monitor.as_u128(), assignment.revision), assignment.slot_at(now_ms)))
+            .map(|assignment| {
+                ((assignment.monitor.as_u128(), assignment.revision), assignment.slot_at(now_ms))
+            })
             .collect();
         let latest = |monitor, revision| latest.get(&(monitor, revision)).copied();
         let is_in_past =
@@ -220,12 +230,20 @@ impl Model {
             }
             Step::FinishOldest(_) => {}
             Step::Confirm(monitor, max_failures, age, lifetime) => {
-                let revision = self.assignments.get(&monitor).map_or(0, |assignment| assignment.revision);
+                let revision =
+                    self.assignments.get(&monitor).map_or(0, |assignment| assignment.revision);
                 let id = Uuid::nil();
                 let monitor = Uuid::from_u128(monitor);
                 let requested_at_ms = self.now.control_ms - age;
                 let expires_ms = requested_at_ms + lifetime;
-                let order = ConfirmationRound { id, monitor, revision, max_failures, requested_at_ms, expires_ms };
+                let order = ConfirmationRound {
+                    id,
+                    monitor,
+                    revision,
+                    max_failures,
+                    requested_at_ms,
+                    expires_ms,
+                };
                 self.confirmations.submit(&mut self.schedule, order, self.now)?;
             }
             Step::Replace(monitors, bump_revision) => self.assign(&monitors, bump_revision),
@@ -243,7 +261,8 @@ impl Model {
         prop_assert!(through <= self.now.control_ms);
         let is_running = |key| {
             let matches_key = |check: &(DueCheck<()>, i64)| {
-                check.0.confirmation.is_none() && (check.0.monitor.as_u128(), check.0.revision, check.0.slot) == key
+                check.0.confirmation.is_none()
+                    && (check.0.monitor.as_u128(), check.0.revision, check.0.slot) == key
             };
             self.running.iter().any(matches_key)
         };
@@ -258,7 +277,8 @@ impl Model {
                 let contains_slot = |range: &(u128, u64, i64, i64)| {
                     (range.0, range.1) == (key.0, key.1) && (range.2..=range.3).contains(&slot)
                 };
-                let missed = self.missed.contains(&key) || self.long_missed_ranges.iter().any(contains_slot);
+                let missed =
+                    self.missed.contains(&key) || self.long_missed_ranges.iter().any(contains_slot);
                 prop_assert!(finished || missed, "{key:?} lost");
             }
         }
@@ -281,7 +301,11 @@ impl Model {
                 self.apply(Step::FinishOldest(true))?;
             }
         }
-        prop_assert!(self.assignments.keys().all(|monitor| checked.contains(monitor)), "{:?}", self.assignments);
+        prop_assert!(
+            self.assignments.keys().all(|monitor| checked.contains(monitor)),
+            "{:?}",
+            self.assignments
+        );
         self.assert_no_lost_slots()
     }
 }

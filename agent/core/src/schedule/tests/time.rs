@@ -1,7 +1,7 @@
 //! Tests for clock steps, slot expiry and handover between assignment sets.
 
 use super::*;
-use crate::limits::{MAX_SLOT_WAIT_MS, CATCH_UP_WINDOW_MS};
+use crate::limits::{CATCH_UP_WINDOW_MS, MAX_SLOT_WAIT_MS};
 
 const SECOND: i64 = 1_000;
 const HOUR: i64 = 3_600 * SECOND;
@@ -24,7 +24,11 @@ fn checks_continue_after_backward_clock_step() {
         assert_eq!(schedule.complete_through(i64::MAX), Some(start + ahead + 2 * SECOND));
 
         let rewound_ms = start + 3 * SECOND;
-        assert_eq!(schedule.complete_through(rewound_ms), Some(rewound_ms), "never ahead of the clock");
+        assert_eq!(
+            schedule.complete_through(rewound_ms),
+            Some(rewound_ms),
+            "never ahead of the clock"
+        );
         schedule.handle_timeout(clocks(rewound_ms, 3 * SECOND));
         assert_eq!(schedule.complete_through(rewound_ms), Some(rewound_ms));
         let (slots, missed) = run_for(&mut schedule, rewound_ms, 5 * SECOND);
@@ -80,7 +84,12 @@ fn future_first_slot_can_be_brought_forward() {
     let ahead = YEAR + HOUR;
     schedule.set_assignments(set(ahead / SECOND + 3), ahead, i64::MAX, at(ahead));
     assert!(run_for(&mut schedule, now, 5 * SECOND).0.is_empty());
-    schedule.set_assignments(set(now / SECOND + 8), now + 5 * SECOND, i64::MAX, at(now + 5 * SECOND));
+    schedule.set_assignments(
+        set(now / SECOND + 8),
+        now + 5 * SECOND,
+        i64::MAX,
+        at(now + 5 * SECOND),
+    );
     let (slots, missed) = run_for(&mut schedule, now + 5_010, 5 * SECOND);
     assert_eq!(slots, [8, 9, 10].map(|slot| now / SECOND + slot));
     assert!(missed.is_empty());
@@ -115,7 +124,8 @@ fn waiting_slot_expires_and_keeps_queue_position() {
 
     schedule.handle_timeout(at(60_000 + MAX_SLOT_WAIT_MS));
     let (_, missed) = drain(&mut schedule);
-    let ranges: Vec<_> = missed.iter().map(|range| (range.monitor, range.first, range.last, range.reason)).collect();
+    let ranges: Vec<_> =
+        missed.iter().map(|range| (range.monitor, range.first, range.last, range.reason)).collect();
     let other = if third[0].monitor.as_u128() == 1 { 4 } else { 1 };
     assert_eq!(ranges, [(Uuid::from_u128(other), 1, 1, MissedReason::Overload)]);
 
@@ -153,10 +163,16 @@ fn daily_checks_catch_up_promptly_after_suspend() {
             daily.extend((interval(due.monitor.as_u128()) > HOUR).then_some(due.monitor));
             schedule.handle_finished(due.ticket, Outcome::Ok, at(now + 1));
         }
-        let missed_after_resume = missed.iter().filter(|range| range.last * interval(range.monitor.as_u128()) > resumed_at);
+        let missed_after_resume = missed
+            .iter()
+            .filter(|range| range.last * interval(range.monitor.as_u128()) > resumed_at);
         assert!(missed_after_resume.into_iter().all(|range| range.reason == MissedReason::Suspend));
         let expected_starts = (now - resumed_at) * COUNT as i64 / CATCH_UP_WINDOW_MS;
-        assert!(started as i64 <= expected_starts + 1_000, "no storm: {started} by {}", now - resumed_at);
+        assert!(
+            started as i64 <= expected_starts + 1_000,
+            "no storm: {started} by {}",
+            now - resumed_at
+        );
     }
 
     assert_eq!(daily.len() as u128, COUNT / 5, "each of them");
@@ -183,7 +199,12 @@ fn expired_late_slot_reports_original_reason() {
 #[test]
 fn removed_assignment_runs_until_successor_starts() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
-    schedule.set_assignments(vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, SECOND)], 0, i64::MAX, at(0));
+    schedule.set_assignments(
+        vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, SECOND)],
+        0,
+        i64::MAX,
+        at(0),
+    );
     run_for(&mut schedule, 0, 5_500);
     // The set is issued at 5.6 s and arrives 0.2 s later. Successors take over after 6.6 s.
     let new_revision = AssignedMonitor { first_slot: 7, ..test_assignment(2, 2, SECOND) };
@@ -215,7 +236,9 @@ fn delayed_set_reports_all_skipped_slots() {
     schedule.set_assignments(Vec::new(), 2_600, i64::MAX, at(20_000));
     let (_, missed) = drain(&mut schedule);
     let reported: BTreeSet<_> = (missed.iter())
-        .flat_map(|range| (range.first..=range.last).map(move |slot| (range.monitor.as_u128(), slot)))
+        .flat_map(|range| {
+            (range.first..=range.last).map(move |slot| (range.monitor.as_u128(), slot))
+        })
         .collect();
     let started = (first[0].monitor.as_u128(), 0);
     let owned = (1..=2).flat_map(|monitor| (0..=3).map(move |slot| (monitor, slot)));

@@ -1,7 +1,7 @@
 //! PostgreSQL authentication, using whichever method the server requests.
 
-use super::message::{server_error, encode_message, read_message};
-use super::scram::{ScramExchange, ServerSignature, ScramClient, ChallengeError};
+use super::message::{encode_message, read_message, server_error};
+use super::scram::{ChallengeError, ScramClient, ScramExchange, ServerSignature};
 use crate::probe::client::{login_rejected, unexpected_response, unsupported};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -85,12 +85,15 @@ impl User {
         scram: &mut ScramState<'a>,
         conn: &Conversation<'_>,
     ) -> Result<Option<Vec<u8>>, Failure> {
-        let (code, data) = request.split_first_chunk().ok_or_else(|| unexpected_response(conn, ""))?;
+        let (code, data) =
+            request.split_first_chunk().ok_or_else(|| unexpected_response(conn, ""))?;
         let text = String::from_utf8_lossy(data);
         let password = self.options.password.as_deref().unwrap_or_default();
         let response = match i32::from_be_bytes(*code) {
             AUTH_OK => return Ok(None),
-            CLEARTEXT_PASSWORD if self.options.security == Security::None && !password.is_empty() => {
+            CLEARTEXT_PASSWORD
+                if self.options.security == Security::None && !password.is_empty() =>
+            {
                 let message = format!(
                     "{} wants the password itself, which a check sends only over TLS: set \
                      login.security to starttls",
@@ -105,7 +108,8 @@ impl User {
                 format!("md5{}\0", hex::encode(salted)).into_bytes()
             }
             SASL if text.split('\0').any(|mechanism| mechanism == SCRAM) => {
-                let client_first = scram.exchange.insert(self.scram_client.start()).client_first_message();
+                let client_first =
+                    scram.exchange.insert(self.scram_client.start()).client_first_message();
                 let length = i32::try_from(client_first.len()).unwrap_or(0).to_be_bytes();
                 [SCRAM.as_bytes(), &[0], &length, client_first.as_bytes()].concat()
             }
@@ -114,7 +118,8 @@ impl User {
                 return Err(unsupported(conn, &format!("a login with {}", mechanisms.trim())));
             }
             SASL_CONTINUE => {
-                let exchange = scram.exchange.take().ok_or_else(|| unexpected_response(conn, ""))?;
+                let exchange =
+                    scram.exchange.take().ok_or_else(|| unexpected_response(conn, ""))?;
                 let (proof, expected) = exchange.respond(&text).map_err(|error| match error {
                     ChallengeError::Malformed => unexpected_response(conn, ""),
                     ChallengeError::TooManyIterations(count) => {
@@ -124,7 +129,12 @@ impl User {
                 scram.server_signature = Some(expected);
                 proof.into_bytes()
             }
-            SASL_FINAL if scram.server_signature.as_ref().is_some_and(|signature| signature.matches(&text)) => {
+            SASL_FINAL
+                if scram
+                    .server_signature
+                    .as_ref()
+                    .is_some_and(|signature| signature.matches(&text)) =>
+            {
                 return Ok(None);
             }
             SASL_FINAL => {
@@ -144,6 +154,9 @@ fn record_version(parameter: &[u8], observation: &mut Observation) {
     let text = String::from_utf8_lossy(parameter);
     let mut fields = text.split('\0');
     if let (Some("server_version"), Some(version)) = (fields.next(), fields.next()) {
-        observation.details_mut().facts.add(&postgres::VERSION, FactValue::Text(version.to_owned()));
+        observation
+            .details_mut()
+            .facts
+            .add(&postgres::VERSION, FactValue::Text(version.to_owned()));
     }
 }

@@ -39,7 +39,8 @@ pub(super) async fn read_message(
     loop {
         if let Some([kind, a, b, c, d]) = conn.response().get(*offset..*offset + 5) {
             let length = usize::try_from(u32::from_be_bytes([*a, *b, *c, *d])).unwrap_or(0);
-            if !kind.is_ascii_alphanumeric() || !(4..=limits::MAX_CONVERSATION_BYTES).contains(&length)
+            if !kind.is_ascii_alphanumeric()
+                || !(4..=limits::MAX_CONVERSATION_BYTES).contains(&length)
             {
                 return Err(unexpected_response(conn, ""));
             }
@@ -60,12 +61,13 @@ pub(super) fn server_error(conn: &Conversation<'_>, error: &[u8]) -> Failure {
     let field = |kind: char| fields.iter().find_map(|field| field.strip_prefix(kind));
     let code = field('C').unwrap_or_default();
     let error_text = field('M').unwrap_or_default();
-    let is_pgbouncer_login_error = code == PGBOUNCER_ERROR_CODE && PGBOUNCER_LOGIN_ERRORS.iter().any(|text| error_text.contains(text));
+    let is_pgbouncer_login_error = code == PGBOUNCER_ERROR_CODE
+        && PGBOUNCER_LOGIN_ERRORS.iter().any(|text| error_text.contains(text));
     if is_pgbouncer_login_error || LOGIN_ERROR_CODES.iter().any(|prefix| code.starts_with(prefix)) {
-login_rejected(conn, &postgres::LOGIN, error_text)
-} else {
-unexpected_response(conn, error_text)
-}
+        login_rejected(conn, &postgres::LOGIN, error_text)
+    } else {
+        unexpected_response(conn, error_text)
+    }
 }
 
 /// Returns `true` if the error is from PgBouncer's admin console, which doesn't support `SELECT`.

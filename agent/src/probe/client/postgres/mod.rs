@@ -15,7 +15,7 @@ use hyperverge_protocol::monitor::{LoginOptions, MonitorSpec, StartTls};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use hyperverge_protocol::probes::postgres;
 use login::User;
-use message::{server_error, is_pgbouncer_console, encode_message, read_message};
+use message::{encode_message, is_pgbouncer_console, read_message, server_error};
 
 /// A non-existent user, sent when the monitor has no credentials.
 const PLACEHOLDER_USER: &str = "hyperverge-agent";
@@ -55,7 +55,9 @@ impl Dialogue for Postgres {
         loop {
             match read_message(conn, &mut offset, deadline).await? {
                 (b'Z', _) => return Ok(()),
-                (b'E', error) if !is_pgbouncer_console(&error) => return Err(server_error(conn, &error)),
+                (b'E', error) if !is_pgbouncer_console(&error) => {
+                    return Err(server_error(conn, &error));
+                }
                 _ => {}
             }
         }
@@ -64,7 +66,10 @@ impl Dialogue for Postgres {
 
 /// Starts a login and disconnects before authenticating. Servers don't log this, because psql does
 /// the same before prompting for a password.
-async fn check_without_login(conn: &mut Conversation<'_>, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
+async fn check_without_login(
+    conn: &mut Conversation<'_>,
+    deadline: &mut Deadline<'_>,
+) -> Result<(), Failure> {
     let user = User::new(PLACEHOLDER_USER, &LoginOptions::default());
     conn.send(&user.startup_message(), deadline).await?;
     match read_message(conn, &mut 0, deadline).await? {

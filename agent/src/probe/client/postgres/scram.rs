@@ -62,7 +62,11 @@ impl ScramClient {
     }
 
     fn start_with_nonce(&self, nonce: String) -> ScramExchange<'_> {
-        ScramExchange { client: self, client_first_bare: format!("{CLIENT_FIRST_PREFIX}{nonce}"), nonce }
+        ScramExchange {
+            client: self,
+            client_first_bare: format!("{CLIENT_FIRST_PREFIX}{nonce}"),
+            nonce,
+        }
     }
 
     fn salted_password(&self, salt: Vec<u8>, rounds: NonZeroU32) -> [u8; 32] {
@@ -90,7 +94,10 @@ impl ScramExchange<'_> {
 
     /// Returns the client-final message for `challenge`, and the signature to expect from the
     /// server.
-    pub(super) fn respond(&self, challenge: &str) -> Result<(String, ServerSignature), ChallengeError> {
+    pub(super) fn respond(
+        &self,
+        challenge: &str,
+    ) -> Result<(String, ServerSignature), ChallengeError> {
         let field = |name: &str| {
             challenge.split(',').find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
         };

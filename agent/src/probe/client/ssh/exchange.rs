@@ -66,7 +66,8 @@ impl Method {
 
     /// Generates ephemeral keys. Returns `None` if the random number generator is unavailable.
     pub(super) fn start(&self) -> Option<Exchange> {
-        let curve = tls::groups().into_iter().find(|group| group.name() == self.group)?.start().ok()?;
+        let curve =
+            tls::groups().into_iter().find(|group| group.name() == self.group)?.start().ok()?;
         let key = self.post_quantum.map(|generate| generate());
         let (public, decapsulate) = key.map(|key| (key.public, key.decapsulate)).unzip();
         let public_key = [&public.unwrap_or_default(), curve.pub_key()].concat();
@@ -84,7 +85,9 @@ impl Exchange {
             put_string(&mut hash_input, part);
         }
         match self.decapsulate {
-            None => put_mpint(&mut hash_input, self.curve.complete(server_public).ok()?.secret_bytes()),
+            None => {
+                put_mpint(&mut hash_input, self.curve.complete(server_public).ok()?.secret_bytes())
+            }
             Some(decapsulate) => {
                 let (ciphertext, point) = server_public.split_last_chunk::<X25519_BYTES>()?;
                 let curve = self.curve.complete(point).ok()?;
@@ -98,13 +101,15 @@ impl Exchange {
 
 fn ml_kem_768() -> PostQuantumKey {
     let (private, public) = MlKem768::generate_keypair_from_rng(&mut clock::rng());
-    let decapsulate = move |ciphertext: &[u8]| Some(private.decapsulate_slice(ciphertext).ok()?.to_vec());
+    let decapsulate =
+        move |ciphertext: &[u8]| Some(private.decapsulate_slice(ciphertext).ok()?.to_vec());
     PostQuantumKey { public: public.to_bytes().to_vec(), decapsulate: Box::new(decapsulate) }
 }
 
 fn sntrup_761() -> PostQuantumKey {
     let (public, private) = sntrup761::generate_key(clock::rng());
-    let decapsulate =
-        move |ciphertext: &[u8]| Some(private.decapsulate(&ciphertext.try_into().ok()?).as_ref().to_vec());
+    let decapsulate = move |ciphertext: &[u8]| {
+        Some(private.decapsulate(&ciphertext.try_into().ok()?).as_ref().to_vec())
+    };
     PostQuantumKey { public: public.as_ref().to_vec(), decapsulate: Box::new(decapsulate) }
 }

@@ -3,7 +3,7 @@
 
 use super::host_key::{KeyType, fingerprint, is_valid_signature};
 use super::offer::{KEXINIT, Offer, encode_kexinit};
-use super::packet::{DISCONNECT_PACKET, expect_message, encode_packet, read_field, put_string};
+use super::packet::{DISCONNECT_PACKET, encode_packet, expect_message, put_string, read_field};
 use crate::probe::client::{Dialogue, find_line, unexpected_response, unsupported};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -44,10 +44,17 @@ impl Dialogue for Handshake<'_> {
     ) -> Result<(), Failure> {
         let (banner, mut offset) = read_banner(conn, deadline, observation).await?;
         let client_kexinit = encode_kexinit(self.key_types);
-        conn.send(&[VERSION.as_bytes(), b"\r\n", &encode_packet(&client_kexinit)].concat(), deadline).await?;
+        conn.send(
+            &[VERSION.as_bytes(), b"\r\n", &encode_packet(&client_kexinit)].concat(),
+            deadline,
+        )
+        .await?;
         let server_kexinit = expect_message(KEXINIT, conn, &mut offset, deadline).await?;
-        let negotiated = Offer::parse(&server_kexinit).ok_or_else(|| unexpected_response(conn, ""))?.negotiate(self.key_types);
-        let (method, key_types) = negotiated.map_err(|requirement| unsupported(conn, &requirement))?;
+        let negotiated = Offer::parse(&server_kexinit)
+            .ok_or_else(|| unexpected_response(conn, ""))?
+            .negotiate(self.key_types);
+        let (method, key_types) =
+            negotiated.map_err(|requirement| unsupported(conn, &requirement))?;
 
         let exchange = method.start();
         let exchange =
@@ -63,7 +70,8 @@ impl Dialogue for Handshake<'_> {
             return Err(unexpected_response(conn, ""));
         };
 
-        let transcript = [VERSION.as_bytes(), banner.as_bytes(), &client_kexinit, &server_kexinit, key];
+        let transcript =
+            [VERSION.as_bytes(), banner.as_bytes(), &client_kexinit, &server_kexinit, key];
         let hash = exchange.finish(transcript, public);
         if !hash.is_some_and(|hash| is_valid_signature(key, signature, hash.as_ref())) {
             return Err(unexpected_response(conn, "a key that it does not hold"));
@@ -75,7 +83,8 @@ impl Dialogue for Handshake<'_> {
         if self.expected_fingerprints.is_empty() || self.expected_fingerprints.contains(actual) {
             return Ok(());
         }
-        let message = format!("{} has the key {actual}, which is not expected", conn.display_name());
+        let message =
+            format!("{} has the key {actual}, which is not expected", conn.display_name());
         Err(Failure::target(Reason::Of(&ssh::UNKNOWN_KEY), message))
     }
 }
@@ -87,7 +96,8 @@ async fn read_banner(
     observation: &mut Observation,
 ) -> Result<(String, usize), Failure> {
     // The server may send other lines before its version string.
-    let greeting = find_line(conn, deadline, |line| line.starts_with("SSH-").then(|| line.to_owned()));
+    let greeting =
+        find_line(conn, deadline, |line| line.starts_with("SSH-").then(|| line.to_owned()));
     let greeting = greeting.await?;
     let software = greeting.strip_prefix("SSH-2.0-").or(greeting.strip_prefix("SSH-1.99-"));
     let software = software.ok_or_else(|| unexpected_response(conn, &greeting))?;

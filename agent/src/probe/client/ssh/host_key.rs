@@ -37,9 +37,10 @@ fn verify(mut key: &[u8], mut signature: &[u8], message: &[u8]) -> Option<()> {
     let key_type = read_field(&mut key)?;
     let signature_type = read_field(&mut signature)?;
     let signature_bytes = read_field(&mut signature)?;
-    let verify_with = |algorithm: &'static dyn VerificationAlgorithm, key: &[u8], signature_bytes: &[u8]| {
-        UnparsedPublicKey::new(algorithm, key).verify(message, signature_bytes).ok()
-    };
+    let verify_with =
+        |algorithm: &'static dyn VerificationAlgorithm, key: &[u8], signature_bytes: &[u8]| {
+            UnparsedPublicKey::new(algorithm, key).verify(message, signature_bytes).ok()
+        };
     // The key's fields are the curve and point for ECDSA, or the exponent and modulus for RSA.
     let first = read_field(&mut key)?;
     let second = read_field(&mut key);
@@ -52,15 +53,30 @@ fn verify(mut key: &[u8], mut signature: &[u8], message: &[u8]) -> Option<()> {
             };
             let e = strip_leading_zeros(first);
             let n = strip_leading_zeros(second?);
-            RsaPublicKeyComponents { n, e }.verify(algorithm, message, &left_pad(signature_bytes, n.len())?).ok()
+            RsaPublicKeyComponents { n, e }
+                .verify(algorithm, message, &left_pad(signature_bytes, n.len())?)
+                .ok()
         }
         _ if key_type != signature_type => None,
         (b"ssh-ed25519", _) => verify_with(&ED25519, first, signature_bytes),
-        (b"ecdsa-sha2-nistp256", _) => verify_with(&ECDSA_P256_SHA256_FIXED, second?, &fixed_ecdsa_signature(signature_bytes, 32)?),
-        (b"ecdsa-sha2-nistp384", _) => verify_with(&ECDSA_P384_SHA384_FIXED, second?, &fixed_ecdsa_signature(signature_bytes, 48)?),
+        (b"ecdsa-sha2-nistp256", _) => verify_with(
+            &ECDSA_P256_SHA256_FIXED,
+            second?,
+            &fixed_ecdsa_signature(signature_bytes, 32)?,
+        ),
+        (b"ecdsa-sha2-nistp384", _) => verify_with(
+            &ECDSA_P384_SHA384_FIXED,
+            second?,
+            &fixed_ecdsa_signature(signature_bytes, 48)?,
+        ),
         (b"ecdsa-sha2-nistp521", _) => {
-            let signature = p521::ecdsa::Signature::from_slice(&fixed_ecdsa_signature(signature_bytes, 66)?).ok()?;
-            p521::ecdsa::VerifyingKey::from_sec1_bytes(second?).ok()?.verify(message, &signature).ok()
+            let signature =
+                p521::ecdsa::Signature::from_slice(&fixed_ecdsa_signature(signature_bytes, 66)?)
+                    .ok()?;
+            p521::ecdsa::VerifyingKey::from_sec1_bytes(second?)
+                .ok()?
+                .verify(message, &signature)
+                .ok()
         }
         _ => None,
     }
@@ -68,7 +84,10 @@ fn verify(mut key: &[u8], mut signature: &[u8], message: &[u8]) -> Option<()> {
 
 /// Converts an SSH ECDSA signature to fixed-width `r || s` form, with `width` bytes per integer.
 fn fixed_ecdsa_signature(mut encoded: &[u8], width: usize) -> Option<Vec<u8>> {
-    Some([left_pad(read_field(&mut encoded)?, width)?, left_pad(read_field(&mut encoded)?, width)?].concat())
+    Some(
+        [left_pad(read_field(&mut encoded)?, width)?, left_pad(read_field(&mut encoded)?, width)?]
+            .concat(),
+    )
 }
 
 fn left_pad(number: &[u8], width: usize) -> Option<Vec<u8>> {

@@ -14,7 +14,7 @@ use crate::clock;
 use crate::probe::deadline::{Deadline, timed};
 use crate::probe::dial::elapsed_since;
 use crate::probe::failure::Failure;
-use crate::probe::{CheckId, ProbeOutput, Probe, ProbeContext};
+use crate::probe::{CheckId, Probe, ProbeContext, ProbeOutput};
 use handshake::{Handshake, PresentedKey};
 use host_key::{KEY_TYPES, KeyType};
 use hyperverge_protocol::monitor::{MonitorSpec, Security};
@@ -51,7 +51,11 @@ enum LastSearch {
 impl Probe for SshProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
         let server = Server::new(context, spec, (&spec.target, ssh::PORT), Security::None, None)?;
-        Ok(Self { server, expected_fingerprints: spec.ssh.host_keys.clone(), last_search: Mutex::default() })
+        Ok(Self {
+            server,
+            expected_fingerprints: spec.ssh.host_keys.clone(),
+            last_search: Mutex::default(),
+        })
     }
 
     async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
@@ -73,19 +77,26 @@ impl SshProbe {
             key_types.sort_by_key(|key_type| *key_type != found);
         }
 
-        let (result, unexpected_key) = self.connect(context, &key_types, deadline, observation).await;
-        let Some(first_key) = unexpected_key.filter(|first_key| !self.is_in_cooldown(first_key)) else { return result };
+        let (result, unexpected_key) =
+            self.connect(context, &key_types, deadline, observation).await;
+        let Some(first_key) = unexpected_key.filter(|first_key| !self.is_in_cooldown(first_key))
+        else {
+            return result;
+        };
 
         for key_type in &first_key.key_types[1..] {
             let mut retry_observation = Observation::new(Outcome::Ok, None, "");
-            let (result, unexpected_key) = self.connect(context, &[key_type], deadline, &mut retry_observation).await;
+            let (result, unexpected_key) =
+                self.connect(context, &[key_type], deadline, &mut retry_observation).await;
             if unexpected_key.is_none() {
-                (*observation, *self.last_search()) = (retry_observation, LastSearch::Found(key_type));
+                (*observation, *self.last_search()) =
+                    (retry_observation, LastSearch::Found(key_type));
                 return result;
             }
         }
 
-        *self.last_search() = LastSearch::Failed { fingerprint: first_key.fingerprint, at: clock::monotonic() };
+        *self.last_search() =
+            LastSearch::Failed { fingerprint: first_key.fingerprint, at: clock::monotonic() };
         result
     }
 
@@ -97,7 +108,11 @@ impl SshProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> (Result<(), Failure>, Option<PresentedKey>) {
-        let handshake = Handshake { expected_fingerprints: &self.expected_fingerprints, key_types, presented_key: OnceLock::new() };
+        let handshake = Handshake {
+            expected_fingerprints: &self.expected_fingerprints,
+            key_types,
+            presented_key: OnceLock::new(),
+        };
         let result = self.server.check(&handshake, context, deadline, observation).await;
         let is_unknown =
             result.as_ref().is_err_and(|failure| failure.reason == Reason::Of(&ssh::UNKNOWN_KEY));

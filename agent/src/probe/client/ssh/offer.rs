@@ -2,7 +2,7 @@
 
 use super::exchange::{METHODS, Method};
 use super::host_key::KeyType;
-use super::packet::{read_field, put_string};
+use super::packet::{put_string, read_field};
 use crate::clock;
 use rand::RngExt;
 
@@ -60,9 +60,9 @@ impl<'a> Offer<'a> {
             return Err(format!("the host key {}", self.keys));
         }
         if CIPHERS.split(',').any(|name| contains(self.ciphers, name)) {
-Ok((method, common))
-} else {
-Err(format!("the cipher {}", self.ciphers))
-}
+            Ok((method, common))
+        } else {
+            Err(format!("the cipher {}", self.ciphers))
+        }
     }
 }

@@ -59,7 +59,8 @@ pub(super) async fn expect_message(
         if length.is_some_and(|length| !(2..limits::MAX_CONVERSATION_BYTES).contains(&length)) {
             return Err(unexpected_response(conn, ""));
         }
-        let packet = length.and_then(|length| conn.received().get(*offset + 4..*offset + 4 + length));
+        let packet =
+            length.and_then(|length| conn.received().get(*offset + 4..*offset + 4 + length));
         let Some(packet) = packet else {
             conn.recv(deadline).await?;
             continue;

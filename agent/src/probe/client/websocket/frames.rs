@@ -53,9 +53,14 @@ impl MessageStream {
         conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<Message>, Failure> {
-        let is_full = |conn: &Conversation<'_>| conn.received().len() >= limits::MAX_CONVERSATION_BYTES;
+        let is_full =
+            |conn: &Conversation<'_>| conn.received().len() >= limits::MAX_CONVERSATION_BYTES;
         loop {
-            self.socket.get_mut().received.get_mut().extend_from_slice(&conn.received()[self.offset..]);
+            self.socket
+                .get_mut()
+                .received
+                .get_mut()
+                .extend_from_slice(&conn.received()[self.offset..]);
             self.offset = conn.received().len();
             match self.socket.read() {
                 Ok(message) => return Ok(Some(message)),
@@ -67,7 +72,9 @@ impl MessageStream {
                     return Ok(None);
                 }
                 Err(Error::Io(_)) => self.flush(conn, deadline).await,
-                Err(error) => return Err(unexpected_response(conn, &format!("a bad frame ({error})"))),
+                Err(error) => {
+                    return Err(unexpected_response(conn, &format!("a bad frame ({error})")));
+                }
             }
             conn.recv(deadline).await?;
         }

@@ -1,8 +1,8 @@
 //! The WebSocket client (RFC 6455), for `kind: websocket`.
 
 mod frames;
-mod upgrade;
 mod probe;
+mod upgrade;
 
 pub use probe::WebsocketProbe;
 
@@ -15,9 +15,9 @@ use frames::MessageStream;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use memchr::memmem;
-use upgrade::UpgradeRequest;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
+use upgrade::UpgradeRequest;
 use url::Url;
 
 /// The upgrade request, and the messages to send and expect after it.
@@ -64,7 +64,9 @@ impl Websocket {
                     message.into_data()
                 }
                 Ok(_) => continue,
-                Err(failure) => return Err(self.refine_failure(conn, failure, last_message.as_deref())),
+                Err(failure) => {
+                    return Err(self.refine_failure(conn, failure, last_message.as_deref()));
+                }
             };
             received.extend_from_slice(&data);
             if self.expected.iter().all(|text| memmem::find(&received, text.as_bytes()).is_some()) {
@@ -91,14 +93,21 @@ impl Websocket {
 
     /// Reports the last unexpected message, if any, because it is more useful than the timeout or
     /// disconnect that followed.
-    fn refine_failure(&self, conn: &Conversation<'_>, failure: Failure, last_message: Option<&str>) -> Failure {
+    fn refine_failure(
+        &self,
+        conn: &Conversation<'_>,
+        failure: Failure,
+        last_message: Option<&str>,
+    ) -> Failure {
         match last_message
             .filter(|_| failure.outcome == Outcome::Fail && failure.reason != Reason::Response)
         {
             Some(last) => {
                 let expected = self.expected.as_deref().unwrap_or_default();
-                let unexpected =
-                    unexpected_response(conn, if last.is_empty() { "an empty message" } else { last });
+                let unexpected = unexpected_response(
+                    conn,
+                    if last.is_empty() { "an empty message" } else { last },
+                );
                 Failure::target(
                     Reason::Response,
                     format!("{}; expected {expected}", unexpected.message),
@@ -109,8 +118,14 @@ impl Websocket {
     }
 }
 
-fn closed_by_server(conn: &Conversation<'_>, frame: Option<CloseFrame>, last_message: Option<&str>) -> Failure {
-    let code = frame.map(|frame| format!(" with code {} {}", frame.code, frame.reason)).unwrap_or_default();
+fn closed_by_server(
+    conn: &Conversation<'_>,
+    frame: Option<CloseFrame>,
+    last_message: Option<&str>,
+) -> Failure {
+    let code = frame
+        .map(|frame| format!(" with code {} {}", frame.code, frame.reason))
+        .unwrap_or_default();
     let last = last_message.map(|last| format!(", after the answer {last}")).unwrap_or_default();
     unexpected_response(conn, &format!("it closed the connection{}{last}", code.trim_end()))
 }

@@ -1,12 +1,12 @@
 //! Runs a WebSocket check, reconnecting if the server requires different credentials.
 
 use super::Websocket;
-use crate::probe::auth::{Credentials, AuthSession};
+use crate::probe::auth::{AuthSession, Credentials};
 use crate::probe::client::{Dialogue, Server};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::{Deadline, timed};
 use crate::probe::failure::Failure;
-use crate::probe::{CheckId, ProbeOutput, Probe, ProbeContext};
+use crate::probe::{CheckId, Probe, ProbeContext, ProbeOutput};
 use ::http::header::AUTHORIZATION;
 use ::http::{HeaderName, HeaderValue};
 use hyperverge_protocol::egress::parse_url;
@@ -73,7 +73,10 @@ impl Probe for WebsocketProbe {
         let output = timed!(self.server.timeout, |deadline, observation| {
             self.check(context, check, &mut login, &mut deadline, &mut observation).await
         });
-        ProbeOutput { received_secrets: login.into_iter().flat_map(AuthSession::into_tokens).collect(), ..output }
+        ProbeOutput {
+            received_secrets: login.into_iter().flat_map(AuthSession::into_tokens).collect(),
+            ..output
+        }
     }
 }
 
@@ -94,13 +97,16 @@ impl WebsocketProbe {
         let mut digest_header: Option<HeaderValue> = None;
         loop {
             let auth_headers = login.iter().flat_map(|login| login.headers(context, request));
-            let credentials = auth_headers.chain(digest_header.clone().map(|value| (AUTHORIZATION, value)));
+            let credentials =
+                auth_headers.chain(digest_header.clone().map(|value| (AUTHORIZATION, value)));
             let headers = credentials.chain(check.traceparent()).collect();
             let attempt =
                 Attempt { websocket: &self.websocket, headers, challenges: OnceLock::new() };
             let result = self.server.check(&attempt, context, deadline, observation).await;
 
-            let Some(login) = login.as_mut().filter(|_| digest_header.is_none()) else { return result };
+            let Some(login) = login.as_mut().filter(|_| digest_header.is_none()) else {
+                return result;
+            };
             let Some(challenges) = attempt.challenges.get() else {
                 return result.inspect(|()| login.mark_accepted());
             };

@@ -33,7 +33,12 @@ impl UpgradeRequest {
             ("Sec-WebSocket-Version", "13"),
             ("User-Agent", context.0.user_agent.to_str().unwrap_or_default()),
         ];
-        headers.extend(authorization.iter().flat_map(HeaderValue::to_str).map(|value| ("Authorization", value)));
+        headers.extend(
+            authorization
+                .iter()
+                .flat_map(HeaderValue::to_str)
+                .map(|value| ("Authorization", value)),
+        );
         // Headers configured on the monitor override the defaults.
         for (name, value) in &spec.websocket.headers {
             match headers.iter_mut().find(|(existing, _)| existing.eq_ignore_ascii_case(name)) {
@@ -80,14 +85,20 @@ impl UpgradeRequest {
 }
 
 /// Checks that the server accepted the upgrade.
-fn validate_response(conn: &Conversation<'_>, key: &str, challenges: &OnceLock<String>) -> Result<(), Failure> {
+fn validate_response(
+    conn: &Conversation<'_>,
+    key: &str,
+    challenges: &OnceLock<String>,
+) -> Result<(), Failure> {
     let head = String::from_utf8_lossy(conn.response()).into_owned();
     let mut lines = head.split("\r\n");
     let status_line = lines.next().unwrap_or_default();
-    let status = status_line.strip_prefix("HTTP/1.1 ").map(|rest| rest.get(..3).unwrap_or_default());
+    let status =
+        status_line.strip_prefix("HTTP/1.1 ").map(|rest| rest.get(..3).unwrap_or_default());
     let headers = lines.filter_map(|line| line.split_once(':'));
     let values = |header_name: &'static str| {
-        let matching = headers.clone().filter(move |(name, _)| name.eq_ignore_ascii_case(header_name));
+        let matching =
+            headers.clone().filter(move |(name, _)| name.eq_ignore_ascii_case(header_name));
         matching.map(|(_, value)| value.trim())
     };
 
@@ -97,7 +108,8 @@ fn validate_response(conn: &Conversation<'_>, key: &str, challenges: &OnceLock<S
     match status {
         Some("101") => {}
         Some(status) => {
-            let message = format!("{} answered {status} instead of a connection", conn.display_name());
+            let message =
+                format!("{} answered {status} instead of a connection", conn.display_name());
             return Err(Failure::target(Reason::Status, message));
         }
         None => return Err(unexpected_response(conn, "")),

@@ -76,7 +76,9 @@ impl FailureBuilder<'_> {
     pub(super) fn timed_out(&self) -> Failure {
         let reason = match self.progress {
             ResponseProgress::RequestSent => Reason::TimeoutProcessing,
-            ResponseProgress::ReadingHeaders | ResponseProgress::ReadingBody => Reason::TimeoutTransfer,
+            ResponseProgress::ReadingHeaders | ResponseProgress::ReadingBody => {
+                Reason::TimeoutTransfer
+            }
         };
         self.target_failure(reason, "stopped answering on the connection")
     }
@@ -86,7 +88,9 @@ impl FailureBuilder<'_> {
     pub(super) fn aborted(&self, action: &str) -> Failure {
         let (reason, stage) = match self.progress {
             ResponseProgress::RequestSent => (Reason::ResetProcessing, "without answering"),
-            ResponseProgress::ReadingHeaders => (Reason::ResetTransfer, "in the middle of its headers"),
+            ResponseProgress::ReadingHeaders => {
+                (Reason::ResetTransfer, "in the middle of its headers")
+            }
             ResponseProgress::ReadingBody => (Reason::ResetTransfer, "in the middle of its answer"),
         };
         self.target_failure(reason, &format!("{action} {stage}"))

@@ -46,13 +46,18 @@ impl<'a> Exchange<'a> {
         let Some(stream) = self.stream.take() else {
             return Err(self.failure_builder().aborted("closed the connection"));
         };
-        let (mut sender, connection) =
-            builder().handshake(TokioIo::new(stream)).await.map_err(|error| self.classify_error(&error))?;
+        let (mut sender, connection) = builder()
+            .handshake(TokioIo::new(stream))
+            .await
+            .map_err(|error| self.classify_error(&error))?;
         self.connection = Some(connection);
 
-        let response_future = drive(&mut self.connection, sender.send_request(request.map(Full::new)));
+        let response_future =
+            drive(&mut self.connection, sender.send_request(request.map(Full::new)));
         let response = match deadline.run_phase(Phase::Processing, response_future).await {
-            Err(_) if self.meter.has_response() => return Err(deadline.timeout_failure(Phase::Transfer)),
+            Err(_) if self.meter.has_response() => {
+                return Err(deadline.timeout_failure(Phase::Transfer));
+            }
             Err(timeout) => return Err(timeout),
             Ok(Err(error)) => return Err(self.classify_error(&error)),
             Ok(Ok(response)) => response,
@@ -106,7 +111,9 @@ impl<'a> Exchange<'a> {
     /// Converts a hyper error to a check failure.
     fn classify_error(&self, error: &hyper::Error) -> Failure {
         let failures = self.failure_builder();
-        if let Some(failure) = self.meter.take_error().and_then(|error| failures.classify_io_error(&error)) {
+        if let Some(failure) =
+            self.meter.take_error().and_then(|error| failures.classify_io_error(&error))
+        {
             return failure;
         }
         if error.is_parse_too_large() {

@@ -71,8 +71,9 @@ impl<'a> Exchange<'a> {
         };
         let (head, body) = self.target.to_absolute_form(request).into_parts();
         let method = head.method.clone();
-        let handshake =
-            deadline.run_phase(Phase::Processing, builder().handshake(BufWriter::new(stream))).await?;
+        let handshake = deadline
+            .run_phase(Phase::Processing, builder().handshake(BufWriter::new(stream)))
+            .await?;
         let (mut sender, connection) = handshake.map_err(|error| self.classify_error(&error))?;
         self.connection = Some(connection);
 
@@ -146,7 +147,11 @@ impl<'a> Exchange<'a> {
     }
 
     pub(super) fn failure_builder(&self) -> FailureBuilder<'_> {
-        let progress = if self.body.is_some() { ResponseProgress::ReadingBody } else { ResponseProgress::RequestSent };
+        let progress = if self.body.is_some() {
+            ResponseProgress::ReadingBody
+        } else {
+            ResponseProgress::RequestSent
+        };
         FailureBuilder { display_name: &self.target.display_name, version: "HTTP/2", progress }
     }
 
@@ -155,7 +160,9 @@ impl<'a> Exchange<'a> {
         if self.meter.is_http1() {
             return failures.version_mismatch("answered in HTTP/1 where HTTP/2 was expected");
         }
-        if let Some(failure) = self.meter.take_error().and_then(|error| failures.classify_io_error(&error)) {
+        if let Some(failure) =
+            self.meter.take_error().and_then(|error| failures.classify_io_error(&error))
+        {
             return failure;
         }
 

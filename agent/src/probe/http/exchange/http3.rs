@@ -88,10 +88,11 @@ impl<'a> Exchange<'a> {
         deadline: &mut Deadline<'_>,
     ) -> Result<Parts, Failure> {
         let method = request.method().clone();
-        let mut stream = match deadline.run_phase(Phase::Processing, self.start_request(request)).await? {
-            Ok(stream) => stream,
-            Err(error) => return Err(self.classify_error(&error)),
-        };
+        let mut stream =
+            match deadline.run_phase(Phase::Processing, self.start_request(request)).await? {
+                Ok(stream) => stream,
+                Err(error) => return Err(self.classify_error(&error)),
+            };
         self.request_sent_at = Some(clock::monotonic());
 
         let head_future = drive(&mut self.connection, read_final_headers(&mut stream));
@@ -111,15 +112,20 @@ impl<'a> Exchange<'a> {
     }
 
     /// Opens a stream and sends the request.
-    async fn start_request(&mut self, request: Request<Bytes>) -> Result<ResponseStream, RequestError> {
+    async fn start_request(
+        &mut self,
+        request: Request<Bytes>,
+    ) -> Result<ResponseStream, RequestError> {
         let (head, body) = self.target.to_absolute_form(request).into_parts();
-        let max_rx_bytes = self.quic.stats().udp_rx.bytes.saturating_add(limits::MAX_HEADER_PHASE_BYTES);
+        let max_rx_bytes =
+            self.quic.stats().udp_rx.bytes.saturating_add(limits::MAX_HEADER_PHASE_BYTES);
         let mut builder = h3::client::builder();
         builder.max_field_section_size(limits::MAX_HEADER_LIST_BYTES.into()).send_grease(false);
         let transport = h3_quinn::Connection::new(self.quic.clone());
         let (connection, mut sender) =
             builder.build(transport).await.map_err(|_| RequestError::Connection)?;
-        self.connection = Some(ConnectionDriver { connection, quic: self.quic.clone(), max_rx_bytes });
+        self.connection =
+            Some(ConnectionDriver { connection, quic: self.quic.clone(), max_rx_bytes });
 
         let stream = drive(&mut self.connection, async {
             let request = Request::from_parts(head, ());
@@ -185,7 +191,11 @@ impl<'a> Exchange<'a> {
     }
 
     pub(super) fn failure_builder(&self) -> FailureBuilder<'_> {
-        let progress = if self.response.is_some() { ResponseProgress::ReadingBody } else { ResponseProgress::RequestSent };
+        let progress = if self.response.is_some() {
+            ResponseProgress::ReadingBody
+        } else {
+            ResponseProgress::RequestSent
+        };
         FailureBuilder { display_name: &self.target.display_name, version: "HTTP/3", progress }
     }
 
@@ -193,13 +203,16 @@ impl<'a> Exchange<'a> {
         let failures = self.failure_builder();
         match error {
             RequestError::ResponseTooLarge if self.response.is_some() => failures.body_too_large(),
-            RequestError::ResponseTooLarge | RequestError::Stream(StreamError::HeaderTooBig { .. }) => {
+            RequestError::ResponseTooLarge
+            | RequestError::Stream(StreamError::HeaderTooBig { .. }) => {
                 failures.headers_too_large()
             }
             RequestError::Stream(StreamError::RemoteTerminate { code, .. }) => {
                 classify_error_code(failures, *code, "ended the request")
             }
-            RequestError::Stream(_) | RequestError::Connection => self.classify_close_reason(failures),
+            RequestError::Stream(_) | RequestError::Connection => {
+                self.classify_close_reason(failures)
+            }
         }
     }
 
@@ -208,12 +221,15 @@ impl<'a> Exchange<'a> {
     fn classify_close_reason(&self, failures: FailureBuilder<'_>) -> Failure {
         use quinn::ConnectionError as Lost;
         match self.quic.close_reason() {
-            Some(Lost::ApplicationClosed(close)) => {
-                classify_error_code(failures, Code::from(close.error_code.into_inner()), "closed the connection")
-            }
+            Some(Lost::ApplicationClosed(close)) => classify_error_code(
+                failures,
+                Code::from(close.error_code.into_inner()),
+                "closed the connection",
+            ),
             Some(Lost::TimedOut) => failures.timed_out(),
             Some(Lost::ConnectionClosed(close)) => {
-                let rejection = classify_quic_close(failures.display_name, u64::from(close.error_code));
+                let rejection =
+                    classify_quic_close(failures.display_name, u64::from(close.error_code));
                 rejection.unwrap_or_else(|| failures.aborted("closed the connection"))
             }
             Some(Lost::Reset) => failures.aborted("closed the connection"),

@@ -1,7 +1,7 @@
 //! Runs BIND (package `bind9`) as an authoritative server for every record type, over UDP, TCP, TLS
 //! and HTTPS.
 
-use super::{TestCa, Daemon, reserved_port};
+use super::{Daemon, TestCa, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 

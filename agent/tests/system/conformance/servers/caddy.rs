@@ -19,5 +19,10 @@ pub(crate) fn start_caddy(dir: TempDir, sites: &str, listen_addrs: &[SocketAddr]
         "
     );
     std::fs::write(dir.path().join("Caddyfile"), config).expect("Caddyfile");
-    Daemon::start("caddy", &["run", "--config", "Caddyfile", "--adapter", "caddyfile"], dir, listen_addrs)
+    Daemon::start(
+        "caddy",
+        &["run", "--config", "Caddyfile", "--adapter", "caddyfile"],
+        dir,
+        listen_addrs,
+    )
 }

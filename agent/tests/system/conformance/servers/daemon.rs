@@ -21,7 +21,12 @@ pub(crate) struct Daemon {
 impl Daemon {
     /// Starts `program` in `dir` and waits until every address in `listen_addrs` accepts
     /// connections. The process must stay in the foreground.
-    pub(crate) fn start(program: &str, args: &[&str], dir: TempDir, listen_addrs: &[SocketAddr]) -> Self {
+    pub(crate) fn start(
+        program: &str,
+        args: &[&str],
+        dir: TempDir,
+        listen_addrs: &[SocketAddr],
+    ) -> Self {
         let log = dir.path().join("output.log");
         let output = File::create(&log).expect("a log");
         let child = Command::new(program)
@@ -57,7 +62,11 @@ impl Daemon {
                 let exit_status = self.child.try_wait().expect("its state");
                 let read_log = || std::fs::read_to_string(log).unwrap_or_default();
                 assert!(exit_status.is_none(), "{program} ended: {exit_status:?}\n{}", read_log());
-                assert!(started_at.elapsed() < STARTUP_TIMEOUT, "{program} does not listen\n{}", read_log());
+                assert!(
+                    started_at.elapsed() < STARTUP_TIMEOUT,
+                    "{program} does not listen\n{}",
+                    read_log()
+                );
                 std::thread::sleep(POLL_INTERVAL);
             }
         }

@@ -1,7 +1,7 @@
 //! Runs dnsdist (package `dnsdist`) as a load balancer over UDP, TCP, TLS and HTTPS, with rules
 //! that make it misbehave.
 
-use super::{TestCa, Daemon, reserved_port};
+use super::{Daemon, TestCa, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 

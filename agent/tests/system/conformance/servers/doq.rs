@@ -1,6 +1,6 @@
 //! Runs the DNS over QUIC server in `doq.py`, which uses aioquic from PyPI.
 
-use super::{TestCa, Daemon, reserved_port};
+use super::{Daemon, TestCa, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 

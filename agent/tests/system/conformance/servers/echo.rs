@@ -33,7 +33,8 @@ pub(crate) fn spawn_responder<F>(script: F) -> ReplyLog
 where
     F: Fn(usize, &[u8]) -> Vec<EchoReply> + Send + 'static,
 {
-    let open_socket = || Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::ICMPV4)).expect("a socket");
+    let open_socket =
+        || Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::ICMPV4)).expect("a socket");
     let mut receiver = open_socket();
     let log = ReplyLog::default();
     let thread_log = Arc::clone(&log);
@@ -51,7 +52,9 @@ where
 
             let received_at = clock::monotonic();
             for reply in script(index, message) {
-                while let Some(remaining) = reply.delay.checked_sub(clock::monotonic() - received_at) {
+                while let Some(remaining) =
+                    reply.delay.checked_sub(clock::monotonic() - received_at)
+                {
                     std::thread::park_timeout(remaining.max(Duration::from_micros(1)));
                 }
                 let address = |ip| SockAddr::from(SocketAddr::new(IpAddr::V4(ip), 0));

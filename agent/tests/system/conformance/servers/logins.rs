@@ -4,7 +4,7 @@
 //! The servers run as the current user. Only Postfix needs root, and PostgreSQL refuses to run as
 //! root.
 
-use super::{TestCa, Daemon, reserved_port};
+use super::{Daemon, TestCa, reserved_port};
 use crate::conformance::http_site::SITE_HOST;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -56,10 +56,10 @@ pub(crate) fn start_dovecot(ca: &TestCa) -> (Daemon, [u16; 3]) {
 
     let [plain, tls, auth] = ports;
     let (user, group) = if is_root() {
-("nobody".to_owned(), "nogroup".to_owned())
-} else {
-(current_identity("-un"), current_identity("-gn"))
-};
+        ("nobody".to_owned(), "nogroup".to_owned())
+    } else {
+        (current_identity("-un"), current_identity("-gn"))
+    };
     let versioned = versioned_dovecot_settings(&root, &user, &group);
     let config = format!(
         "{versioned}\
@@ -257,7 +257,8 @@ pub(crate) fn start_postgres(ca: &TestCa) -> (Daemon, u16) {
     let mut setpriv_args = Vec::new();
     if is_root() {
         run(Command::new("chown").arg("-R").arg("postgres").arg(dir.path()));
-        setpriv_args.extend(["--reuid=postgres", "--regid=postgres", "--clear-groups"].map(str::to_owned));
+        setpriv_args
+            .extend(["--reuid=postgres", "--regid=postgres", "--clear-groups"].map(str::to_owned));
     }
     run(Command::new("chmod").arg("600").arg(dir.path().join("key.pem")));
 

@@ -1,6 +1,6 @@
 //! Runs Unbound (package `unbound`) as a recursive resolver over UDP, TCP, TLS and HTTPS.
 
-use super::{TestCa, Daemon, reserved_port};
+use super::{Daemon, TestCa, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 

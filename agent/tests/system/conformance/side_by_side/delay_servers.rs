@@ -59,7 +59,11 @@ pub(super) fn start_http_server(delays: Delays, tls: Option<Arc<ServerConfig>>) 
     port
 }
 
-fn handle_connection(stream: TcpStream, delays: Delays, tls: Option<Arc<ServerConfig>>) -> io::Result<()> {
+fn handle_connection(
+    stream: TcpStream,
+    delays: Delays,
+    tls: Option<Arc<ServerConfig>>,
+) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let Some(config) = tls else { return serve_http(stream, delays) };
     let mut connection = ServerConnection::new(config).expect("a configuration");

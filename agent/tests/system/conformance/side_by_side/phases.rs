@@ -74,7 +74,11 @@ fn every_phase_is_measured() {
         for delays in DELAYS {
             let http = delay_servers::start_http_server(delays, None);
             let https = delay_servers::start_http_server(delays, Some(Arc::clone(&tls)));
-            for scenario in [http_scenario(delays, "http", http), http_scenario(delays, "https", https), dns_scenario(delays)] {
+            for scenario in [
+                http_scenario(delays, "http", http),
+                http_scenario(delays, "https", https),
+                dns_scenario(delays),
+            ] {
                 samples.extend(measure(&scenario, &context, blackbox, rounds).await);
             }
         }
@@ -92,7 +96,11 @@ fn every_phase_is_measured() {
 
         if let Some(path) = table_path {
             std::fs::write(path, render_table(&samples)).expect("the table");
-            let mismatches: Vec<String> = samples.iter().filter(|phase| !phase.is_within_tolerance()).map(PhaseSamples::table_row).collect();
+            let mismatches: Vec<String> = samples
+                .iter()
+                .filter(|phase| !phase.is_within_tolerance())
+                .map(PhaseSamples::table_row)
+                .collect();
             assert!(mismatches.is_empty(), "apart:\n{}", mismatches.concat());
         }
     });
@@ -130,9 +138,19 @@ fn http_scenario(delays: Delays, scheme: &'static str, port: u16) -> Scenario {
         |observation| observation.phases.resolve,
         metric("resolve"),
     ));
-    scenario.phases.push(Phase("connect", 0, |observation| observation.phases.connect, metric("connect")));
+    scenario.phases.push(Phase(
+        "connect",
+        0,
+        |observation| observation.phases.connect,
+        metric("connect"),
+    ));
     if scheme == "https" {
-        scenario.phases.push(Phase("tls", delays.tls, |observation| observation.phases.tls, metric("tls")));
+        scenario.phases.push(Phase(
+            "tls",
+            delays.tls,
+            |observation| observation.phases.tls,
+            metric("tls"),
+        ));
     }
     let processing = metric("processing");
     scenario.phases.push(Phase(
@@ -215,7 +233,10 @@ async fn measure(
         let observation = probe::run(context, &spec, &check).await;
         let elapsed = clock::monotonic() - started_at;
         assert_eq!(observation.outcome, Outcome::Ok, "{observation:?}");
-        assert!(observation.phases.total() <= elapsed, "phases overlap: {observation:?} in {elapsed:?}");
+        assert!(
+            observation.phases.total() <= elapsed,
+            "phases overlap: {observation:?} in {elapsed:?}"
+        );
 
         let module = scenario.module;
         let target = scenario.target.clone();

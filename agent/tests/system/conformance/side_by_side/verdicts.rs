@@ -1,14 +1,20 @@
 //! Targets, with the result that both the agent and the exporter must report for each.
 
 use super::world::{
-    DISCONNECT_PORT, CLOSED_PORT, EXPIRED_CERT_PORT, GARBAGE_PORT, PARTIAL_RESPONSE_PORT, HTTP_PORT, HTTPS_PORT, SMTP_PORT, RESET_PORT, TestCase, SELF_SIGNED_PORT, SILENT_PORT,
+    CLOSED_PORT, DISCONNECT_PORT, EXPIRED_CERT_PORT, GARBAGE_PORT, HTTP_PORT, HTTPS_PORT,
+    PARTIAL_RESPONSE_PORT, RESET_PORT, SELF_SIGNED_PORT, SILENT_PORT, SMTP_PORT, TestCase,
     UNKNOWN_ROOT_PORT, WRONG_HOST_PORT, run_comparison,
 };
 use hyperverge_protocol::outcome::Reason;
 use serde_json::{Value, json};
 
 /// Builds a test case for an HTTP check of `url`.
-fn http_case(module: &'static str, url: &str, overrides: Value, expected_failure: impl Into<Option<Reason>>) -> TestCase {
+fn http_case(
+    module: &'static str,
+    url: &str,
+    overrides: Value,
+    expected_failure: impl Into<Option<Reason>>,
+) -> TestCase {
     let mut monitor = overrides;
     monitor["target"] = json!(url);
     TestCase { module, target: url.to_owned(), monitor, expected_failure: expected_failure.into() }
@@ -27,15 +33,30 @@ fn http_results_match_blackbox_exporter() {
             http_case("http", &http_url(HTTP_PORT, "/"), defaults(), None),
             http_case("http", &format!("http://good.test:{HTTP_PORT}/"), defaults(), None),
             http_case("http", &http_url(HTTP_PORT, "/empty"), defaults(), None),
-            http_case("http_204", &http_url(HTTP_PORT, "/empty"), expect(json!({ "status": ["204"] })), None),
-            http_case("http_204", &http_url(HTTP_PORT, "/"), expect(json!({ "status": ["204"] })), Reason::Status),
+            http_case(
+                "http_204",
+                &http_url(HTTP_PORT, "/empty"),
+                expect(json!({ "status": ["204"] })),
+                None,
+            ),
+            http_case(
+                "http_204",
+                &http_url(HTTP_PORT, "/"),
+                expect(json!({ "status": ["204"] })),
+                Reason::Status,
+            ),
             http_case("http", &http_url(HTTP_PORT, "/missing"), defaults(), Reason::Status),
             http_case("http", &http_url(HTTP_PORT, "/broken"), defaults(), Reason::Status),
             http_case("http", &http_url(HTTP_PORT, "/moved"), defaults(), None),
             http_case("http_stay", &http_url(HTTP_PORT, "/moved"), no_redirects, Reason::Status),
             http_case("http", &http_url(HTTP_PORT, "/round"), defaults(), Reason::RedirectLimit),
             http_case("http", &http_url(HTTP_PORT, "/away"), defaults(), Reason::ConnectRefused),
-            http_case("http_body", &http_url(HTTP_PORT, "/"), expect(json!({ "body_regex": "we(ll|st)" })), None),
+            http_case(
+                "http_body",
+                &http_url(HTTP_PORT, "/"),
+                expect(json!({ "body_regex": "we(ll|st)" })),
+                None,
+            ),
             http_case(
                 "http_body",
                 &http_url(HTTP_PORT, "/empty"),
@@ -62,7 +83,12 @@ fn http_results_match_blackbox_exporter() {
             ),
             http_case("http", &http_url(CLOSED_PORT, "/"), defaults(), Reason::ConnectRefused),
             http_case("http", &http_url(SILENT_PORT, "/"), defaults(), Reason::TimeoutProcessing),
-            http_case("http", &http_url(PARTIAL_RESPONSE_PORT, "/"), defaults(), Reason::TimeoutTransfer),
+            http_case(
+                "http",
+                &http_url(PARTIAL_RESPONSE_PORT, "/"),
+                defaults(),
+                Reason::TimeoutTransfer,
+            ),
             http_case("http", &http_url(RESET_PORT, "/"), defaults(), Reason::ResetProcessing),
             http_case("http", &http_url(DISCONNECT_PORT, "/"), defaults(), Reason::ResetProcessing),
             http_case("http", &http_url(GARBAGE_PORT, "/"), defaults(), Reason::HttpMalformed),
@@ -73,7 +99,12 @@ fn http_results_match_blackbox_exporter() {
             http_case("https", &https_url(HTTPS_PORT), server_name(), None),
             http_case("https", &https_url(EXPIRED_CERT_PORT), server_name(), Reason::TlsExpired),
             http_case("https", &https_url(WRONG_HOST_PORT), server_name(), Reason::TlsWrongHost),
-            http_case("https", &https_url(UNKNOWN_ROOT_PORT), server_name(), Reason::TlsUnknownIssuer),
+            http_case(
+                "https",
+                &https_url(UNKNOWN_ROOT_PORT),
+                server_name(),
+                Reason::TlsUnknownIssuer,
+            ),
             http_case("https", &https_url(SELF_SIGNED_PORT), server_name(), Reason::TlsSelfSigned),
             http_case("https", &https_url(HTTP_PORT), server_name(), Reason::TlsHandshake),
             http_case("https", &https_url(SILENT_PORT), server_name(), Reason::TimeoutTls),
@@ -127,9 +158,19 @@ fn tcp_results_match_blackbox_exporter() {
             tcp_case("tcp", loopback(SILENT_PORT), defaults(), None),
             tcp_case("tcp_banner", loopback(SMTP_PORT), banner(), None),
             tcp_case("tcp_dialogue", loopback(SMTP_PORT), smtp_steps, None),
-            tcp_case("tcp_banner", loopback(SILENT_PORT), banner(), Some(Reason::TimeoutProcessing)),
+            tcp_case(
+                "tcp_banner",
+                loopback(SILENT_PORT),
+                banner(),
+                Some(Reason::TimeoutProcessing),
+            ),
             tcp_case("tcp_banner", loopback(GARBAGE_PORT), banner(), Some(Reason::Response)),
-            tcp_case("tcp_banner", loopback(DISCONNECT_PORT), banner(), Some(Reason::ResetProcessing)),
+            tcp_case(
+                "tcp_banner",
+                loopback(DISCONNECT_PORT),
+                banner(),
+                Some(Reason::ResetProcessing),
+            ),
             tcp_case("tcp", loopback(CLOSED_PORT), defaults(), Some(Reason::ConnectRefused)),
             tcp_case("tcp", "203.0.113.2:80".into(), defaults(), Some(Reason::ConnectUnreachable)),
             tcp_case("tcp", "203.0.113.3:80".into(), defaults(), Some(Reason::TimeoutConnect)),

@@ -132,11 +132,17 @@ impl Fixture {
         let exporter_result = exporter_result.expect("an answer");
 
         let outcome = if case.expected_failure.is_some() { Outcome::Fail } else { Outcome::Ok };
-        let agent_matches = (observation.outcome, observation.reason) == (outcome, case.expected_failure);
-        let both_match = agent_matches && exporter_result.success == case.expected_failure.is_none();
+        let agent_matches =
+            (observation.outcome, observation.reason) == (outcome, case.expected_failure);
+        let both_match =
+            agent_matches && exporter_result.success == case.expected_failure.is_none();
         let TestCase { module, target, expected_failure, .. } = case;
         let exporter_log = &exporter_result.log;
-        (!both_match).then(|| format!("{module} {target}: expected {expected_failure:?}\n{observation:?}\n{exporter_log}"))
+        (!both_match).then(|| {
+            format!(
+                "{module} {target}: expected {expected_failure:?}\n{observation:?}\n{exporter_log}"
+            )
+        })
     }
 
     async fn check(&self, case: &TestCase) -> Observation {

@@ -51,11 +51,14 @@ impl Visitor {
     ) -> Result<(), PageAccessError> {
         let Some(stored) = &page.password else { return Ok(()) };
         let cookie = credentials::cookie(&self.headers, &cookie_name(page_id));
-        if cookie.is_some_and(|token| is_valid_pass(&api.shared.keys, stored, &token, clock::wall())) {
+        if cookie
+            .is_some_and(|token| is_valid_pass(&api.shared.keys, stored, &token, clock::wall()))
+        {
             return Ok(());
         }
 
-        let (_, password) = credentials::basic_auth(&self.headers).ok_or(PageAccessError::MissingPassword)?;
+        let (_, password) =
+            credentials::basic_auth(&self.headers).ok_or(PageAccessError::MissingPassword)?;
         api.page_guard.verify_password((page_id, self.network), stored, &password).await
     }
 }
@@ -67,10 +70,13 @@ fn cookie_name(page_id: StatusPageId) -> String {
 /// Renders the password form for a rejected browser request. `page_path` is the page's relative
 /// URL.
 pub(super) fn password_form(rejection: PageAccessError, page_path: &str) -> Response {
-    let retry_after_secs = if let PageAccessError::RateLimited(wait) = rejection { wait.as_secs() + 1 } else { 1 };
+    let retry_after_secs =
+        if let PageAccessError::RateLimited(wait) = rejection { wait.as_secs() + 1 } else { 1 };
     let (status, problem) = match rejection {
         PageAccessError::MissingPassword => (StatusCode::UNAUTHORIZED, None),
-        PageAccessError::WrongPassword => (StatusCode::UNAUTHORIZED, Some("This password is wrong.".to_owned())),
+        PageAccessError::WrongPassword => {
+            (StatusCode::UNAUTHORIZED, Some("This password is wrong.".to_owned()))
+        }
         PageAccessError::RateLimited(_) => (
             StatusCode::TOO_MANY_REQUESTS,
             Some(format!("Too many attempts. Try again in {retry_after_secs} s.")),
@@ -103,7 +109,9 @@ pub(super) fn basic_auth_challenge(rejection: PageAccessError) -> Response {
     let detail = match rejection {
         PageAccessError::MissingPassword => "this status page needs its password",
         PageAccessError::WrongPassword => "the password of this status page is wrong",
-        PageAccessError::RateLimited(wait) => return Problem::too_many_requests(wait).into_response(),
+        PageAccessError::RateLimited(wait) => {
+            return Problem::too_many_requests(wait).into_response();
+        }
         PageAccessError::Busy => {
             return Problem::unavailable("the server is busy; try again").into_response();
         }
@@ -137,7 +145,10 @@ pub(super) async fn submit_password(
 
     let redirect = Redirect::to(&cached.page.name);
     let Some(stored) = &cached.page.password else { return Ok(redirect.into_response()) };
-    let result = api.page_guard.verify_password((cached.id, visitor.network), stored, &submitted.password).await;
+    let result = api
+        .page_guard
+        .verify_password((cached.id, visitor.network), stored, &submitted.password)
+        .await;
     if let Err(rejection) = result {
         return Ok(password_form(rejection, &name));
     }

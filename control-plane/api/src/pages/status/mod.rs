@@ -50,9 +50,8 @@ async fn serve_status_page(
     let asset_caching = (CACHE_CONTROL, "public, max-age=60");
     match file.as_str() {
         "status.css" => {
-            return Ok(
-                ([(CONTENT_TYPE, "text/css; charset=utf-8"), asset_caching], STYLESHEET).into_response()
-            );
+            return Ok(([(CONTENT_TYPE, "text/css; charset=utf-8"), asset_caching], STYLESHEET)
+                .into_response());
         }
         "status.js" => {
             let content_type = (CONTENT_TYPE, "text/javascript; charset=utf-8");
@@ -92,8 +91,10 @@ async fn serve_status_page(
         (None, true) => "public, max-age=15",
         (None, false) => "private, max-age=15",
     };
-    let cache_headers = [(ETAG, page.etag.as_str()), (CACHE_CONTROL, cache_control), (VARY, "accept-encoding")];
-    let common_parts = (cache_headers, (format == PageFormat::Html).then(|| Extension(page.policy.clone())));
+    let cache_headers =
+        [(ETAG, page.etag.as_str()), (CACHE_CONTROL, cache_control), (VARY, "accept-encoding")];
+    let common_parts =
+        (cache_headers, (format == PageFormat::Html).then(|| Extension(page.policy.clone())));
     if header_contains(IF_NONE_MATCH, &page.etag) {
         return Ok((StatusCode::NOT_MODIFIED, common_parts, ()).into_response());
     }
@@ -101,8 +102,8 @@ async fn serve_status_page(
     let (uncompressed, gzipped) = page.body(format);
     let content_type = [(CONTENT_TYPE, content_type)];
     Ok(if header_contains(ACCEPT_ENCODING, "gzip") {
-(common_parts, content_type, [(CONTENT_ENCODING, "gzip")], gzipped).into_response()
-} else {
-(common_parts, content_type, uncompressed).into_response()
-})
+        (common_parts, content_type, [(CONTENT_ENCODING, "gzip")], gzipped).into_response()
+    } else {
+        (common_parts, content_type, uncompressed).into_response()
+    })
 }

@@ -6,7 +6,7 @@
 use super::super::render_page;
 use super::gate::{self, Visitor};
 use super::not_found_page;
-use crate::limits::{SUBSCRIPTION_LINK_TTL, MAX_STATUS_SUBSCRIBERS};
+use crate::limits::{MAX_STATUS_SUBSCRIBERS, SUBSCRIPTION_LINK_TTL};
 use crate::{Api, Problem};
 use axum::extract::{Form, Path, State};
 use axum::response::Response;
@@ -17,7 +17,9 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::status_page::SubscriberKind;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::throttle::AttemptOrigin;
-use hyperverge_control_services::notify::{UnsubscribeTicket, PendingSubscription, send_confirmation_request};
+use hyperverge_control_services::notify::{
+    PendingSubscription, UnsubscribeTicket, send_confirmation_request,
+};
 use hyperverge_control_store::status_pages::{self, StoredPage};
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_logging::warn;
@@ -57,9 +59,13 @@ async fn find_authorised_page(
     visitor: &Visitor,
     name: &str,
 ) -> Result<Result<StoredPage, Response>, Problem> {
-    let Some((_, stored)) = find_page(api, visitor, name).await? else { return Ok(Err(not_found_page())) };
+    let Some((_, stored)) = find_page(api, visitor, name).await? else {
+        return Ok(Err(not_found_page()));
+    };
     let authorisation = visitor.authorise(api, stored.id, &stored.page).await;
-    Ok(authorisation.map(|()| stored).map_err(|rejection| gate::password_form(rejection, &format!("../{name}"))))
+    Ok(authorisation
+        .map(|()| stored)
+        .map_err(|rejection| gate::password_form(rejection, &format!("../{name}"))))
 }
 
 fn link_ttl() -> TimeDelta {
@@ -97,7 +103,9 @@ async fn show_subscribe_form(
     visitor: Visitor,
     Path(name): Path<String>,
 ) -> Result<Response, Problem> {
-    let render = |stored| render_page(StatusCode::OK, "Get updates", &render_subscribe_form(&stored, "", None));
+    let render = |stored| {
+        render_page(StatusCode::OK, "Get updates", &render_subscribe_form(&stored, "", None))
+    };
     Ok(find_authorised_page(&api, &visitor, &name).await?.map_or_else(|response| response, render))
 }
 
@@ -113,7 +121,11 @@ async fn subscribe(
     };
 
     let error_page = |status, message: &str| {
-        render_page(status, "Get updates", &render_subscribe_form(&stored, &submitted.address, Some(message)))
+        render_page(
+            status,
+            "Get updates",
+            &render_subscribe_form(&stored, &submitted.address, Some(message)),
+        )
     };
     let Some((kind, address)) = SubscriberKind::parse_address(&submitted.address) else {
         let message = "This is neither an e-mail address nor a URL.";
@@ -121,7 +133,8 @@ async fn subscribe(
     };
 
     // Throttle by address, so that the form cannot be used to flood someone else's inbox.
-    let origin = AttemptOrigin { account: address.clone(), network: visitor.network, is_known: false };
+    let origin =
+        AttemptOrigin { account: address.clone(), network: visitor.network, is_known: false };
     if let Err(wait) = api.email_throttle.try_attempt(&origin, clock::monotonic()) {
         let message = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
         return Ok(error_page(StatusCode::TOO_MANY_REQUESTS, &message));
@@ -153,7 +166,9 @@ async fn resolve_confirmation_link(
     visitor: &Visitor,
     (name, token): &(String, String),
 ) -> Result<Option<(OrganisationId, StoredPage, PendingSubscription)>, Problem> {
-    let Some(pending) = PendingSubscription::decrypt(&api.shared.keys, token) else { return Ok(None) };
+    let Some(pending) = PendingSubscription::decrypt(&api.shared.keys, token) else {
+        return Ok(None);
+    };
     let found = find_page(api, visitor, name).await?;
     let found = found.filter(|(_, stored)| {
         let password_set_at = stored.page.password.as_ref().map(|password| password.set_at);
@@ -187,12 +202,17 @@ async fn confirm(
 ) -> Result<Response, Problem> {
     let resolved = resolve_confirmation_link(&api, &visitor, &link).await?;
     let parsed = resolved.and_then(|(organisation, stored, pending)| {
-        SubscriberKind::parse_address(&pending.address).map(|recipient| (organisation, stored, recipient))
+        SubscriberKind::parse_address(&pending.address)
+            .map(|recipient| (organisation, stored, recipient))
     });
-    let Some((organisation_id, stored, (kind, address))) = parsed else { return Ok(expired_page()) };
+    let Some((organisation_id, stored, (kind, address))) = parsed else {
+        return Ok(expired_page());
+    };
 
     let mut tx = api.shared.store.begin().await?;
-    if status_subscribers::count(&mut tx, organisation_id, stored.id).await? >= MAX_STATUS_SUBSCRIBERS {
+    if status_subscribers::count(&mut tx, organisation_id, stored.id).await?
+        >= MAX_STATUS_SUBSCRIBERS
+    {
         let title = "This page has too many subscribers";
         return Ok(render_page(StatusCode::CONFLICT, title, &html! { h1 { (title) } }));
     }
@@ -203,10 +223,16 @@ async fn confirm(
     let subscriber = Subscriber { organisation_id, id, page_id, kind, address, created_at };
     status_subscribers::add(&mut tx, &api.shared.keys, &subscriber).await?;
     tx.commit().await?;
-    Ok(message_page("You are subscribed", &format!("You hear of what {} writes.", stored.page.title)))
+    Ok(message_page(
+        "You are subscribed",
+        &format!("You hear of what {} writes.", stored.page.title),
+    ))
 }
 
-async fn show_unsubscribe_form(State(api): State<Api>, Path((_, token)): Path<(String, String)>) -> Response {
+async fn show_unsubscribe_form(
+    State(api): State<Api>,
+    Path((_, token)): Path<(String, String)>,
+) -> Response {
     if UnsubscribeTicket::decrypt(&api.shared.keys, &token).is_none() {
         return expired_page();
     }
@@ -219,7 +245,9 @@ async fn unsubscribe(
     State(api): State<Api>,
     Path((_, token)): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let Some(ticket) = UnsubscribeTicket::decrypt(&api.shared.keys, &token) else { return Ok(expired_page()) };
+    let Some(ticket) = UnsubscribeTicket::decrypt(&api.shared.keys, &token) else {
+        return Ok(expired_page());
+    };
     let mut tx = api.shared.store.begin().await?;
     // Unsubscribing is idempotent.
     status_subscribers::remove(&mut tx, ticket.organisation, ticket.subscriber).await?;

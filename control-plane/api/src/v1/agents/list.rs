@@ -42,8 +42,10 @@ pub(super) async fn list(
     let organisation = caller.organisation;
     let limit = query.fetch_limit()?;
     let region = named::resolve_region(&mut tx, organisation, region.as_deref()).await?;
-    let filter =
-        AgentFilter { states: parse_states(state.as_deref())?, region: region.map(|region| region.name) };
+    let filter = AgentFilter {
+        states: parse_states(state.as_deref())?,
+        region: region.map(|region| region.name),
+    };
 
     let mut items = Vec::new();
     for agent in agents::list(&mut tx, organisation, &filter, after.as_deref(), limit).await? {
@@ -54,6 +56,7 @@ pub(super) async fn list(
 
 fn parse_states(text: Option<&str>) -> Result<Vec<AgentState>, Problem> {
     let Some(text) = text else { return Ok(AgentState::VARIANTS.to_vec()) };
-    let states: Result<_, _> = text.split(',').map(|name| name.trim().to_lowercase().parse()).collect();
+    let states: Result<_, _> =
+        text.split(',').map(|name| name.trim().to_lowercase().parse()).collect();
     states.map_err(|_| Problem::invalid_field("state", "must be enrolled, quarantined or revoked"))
 }

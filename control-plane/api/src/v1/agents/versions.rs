@@ -24,12 +24,17 @@ pub(super) async fn versions(
     let now = tx.now().await?;
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let specs = monitors::load_all_enabled(&mut tx, organisation).await?;
-    let results = assignments::list_for_failing_monitors(&mut tx, organisation, MAX_VERSION_REPORT_FAILURES).await?;
+    let results =
+        assignments::list_for_failing_monitors(&mut tx, organisation, MAX_VERSION_REPORT_FAILURES)
+            .await?;
     drop(tx);
 
-    let connected = fleet.agents.iter().filter(|agent| agent.is_enrolled() && !agent.capabilities.is_empty());
-    let agents: Vec<_> = connected.map(|agent| (agent.version.clone(), agent.to_planner_agent(now))).collect();
-    let monitors: Vec<_> = specs.iter().map(|(id, stored)| Monitor::from_spec(*id, 0, &stored.spec)).collect();
+    let connected =
+        fleet.agents.iter().filter(|agent| agent.is_enrolled() && !agent.capabilities.is_empty());
+    let agents: Vec<_> =
+        connected.map(|agent| (agent.version.clone(), agent.to_planner_agent(now))).collect();
+    let monitors: Vec<_> =
+        specs.iter().map(|(id, stored)| Monitor::from_spec(*id, 0, &stored.spec)).collect();
     let input = VersionInput {
         agents: &agents,
         regions: &fleet.regions,
@@ -40,8 +45,13 @@ pub(super) async fn versions(
     let names: BTreeMap<MonitorId, &str> =
         specs.iter().map(|(id, stored)| (*id, &*stored.spec.name)).collect();
     let sample_names = |ids: &BTreeSet<MonitorId>| {
-        let sorted_names: BTreeSet<&str> = ids.iter().filter_map(|id| names.get(id).copied()).collect();
-        let monitors = sorted_names.iter().take(MAX_VERSION_REPORT_MONITORS).map(|name| (*name).to_owned()).collect();
+        let sorted_names: BTreeSet<&str> =
+            ids.iter().filter_map(|id| names.get(id).copied()).collect();
+        let monitors = sorted_names
+            .iter()
+            .take(MAX_VERSION_REPORT_MONITORS)
+            .map(|name| (*name).to_owned())
+            .collect();
         types::MonitorSample { count: sorted_names.len(), monitors }
     };
 

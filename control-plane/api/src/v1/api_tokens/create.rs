@@ -29,7 +29,10 @@ pub(super) async fn create(
 ) -> Result<Response, Problem> {
     let types::NewApiToken { name, role, expires_at } = body.parse()?;
     let name = name.trim().to_owned();
-    if name.is_empty() || name.chars().count() > MAX_NAME_CHARS || name.chars().any(char::is_control) {
+    if name.is_empty()
+        || name.chars().count() > MAX_NAME_CHARS
+        || name.chars().any(char::is_control)
+    {
         let message = format!("must be 1 to {MAX_NAME_CHARS} characters of one line");
         return Err(Problem::invalid_field("name", message));
     }

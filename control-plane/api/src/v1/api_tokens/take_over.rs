@@ -34,11 +34,12 @@ pub(super) async fn take_over(
     api_tokens::transfer(&mut tx, organisation, &token, grantor.user_id, role).await?;
 
     let new_owner = users::get(&mut tx, organisation, grantor.user_id).await?;
-    let [before, after] =
-        [&previous_owner, &new_owner].map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));
+    let [before, after] = [&previous_owner, &new_owner]
+        .map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));
     let id = id.to_string();
     let changes = Diff::between(&before, &after);
-    let entry = AuditEvent { action: "took over", kind: "api-token", id, name: &token.name, changes };
+    let entry =
+        AuditEvent { action: "took over", kind: "api-token", id, name: &token.name, changes };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)

@@ -9,7 +9,7 @@ use super::request::RawResource;
 use super::{ResourceKind, UpsertOutcome, unchanged};
 use crate::Problem;
 use crate::limits::MAX_APPLY_BATCH_BYTES;
-use crate::v1::monitors::{Monitors, MonitorBatch};
+use crate::v1::monitors::{MonitorBatch, Monitors};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::audit::Changes;
 use hyperverge_control_store::sources::{self, Owner};
@@ -29,7 +29,12 @@ pub(super) struct Batch<'a> {
 
 impl<'a> Batch<'a> {
     pub(super) fn new(ctx: ApplyContext<'a>) -> Self {
-        Self { ctx, prefetched: BTreeMap::new(), pending: MonitorBatch::default(), pending_bytes: 0 }
+        Self {
+            ctx,
+            prefetched: BTreeMap::new(),
+            pending: MonitorBatch::default(),
+            pending_bytes: 0,
+        }
     }
 
     /// Prefetches the stored monitors with the same names as the `upcoming` resources.
@@ -41,7 +46,9 @@ impl<'a> Batch<'a> {
     ) -> Result<(), Problem> {
         self.prefetched.clear();
         // Skip prefetching if there is a rename, because it can modify other monitors too.
-        if kind != ResourceKind::Monitor || upcoming.iter().any(|resource| resource.renamed_from.is_some()) {
+        if kind != ResourceKind::Monitor
+            || upcoming.iter().any(|resource| resource.renamed_from.is_some())
+        {
             return Ok(());
         }
 
@@ -54,9 +61,11 @@ impl<'a> Batch<'a> {
         let resources = (kind.as_ref(), ids.into_values().collect());
         let owner = self.owner();
         let owned_ids =
-            sources::find_unchanged(tx, caller.organisation, resources, (&owner, &options.paths)).await?;
+            sources::find_unchanged(tx, caller.organisation, resources, (&owner, &options.paths))
+                .await?;
         let revisions = monitors::revisions_by_name(tx, caller.organisation, owned_ids).await?;
-        self.prefetched.extend(revisions.into_iter().map(|(name, revision)| (name, Some(revision))));
+        self.prefetched
+            .extend(revisions.into_iter().map(|(name, revision)| (name, Some(revision))));
         Ok(())
     }
 
@@ -73,7 +82,9 @@ impl<'a> Batch<'a> {
         match self.prefetched.remove(&name) {
             Some(None) => {
                 let draft = Monitors::parse_draft(&resource.to_request_body()?)?;
-                if self.pending_bytes > MAX_APPLY_BATCH_BYTES || self.pending.contains_dependency_of(&draft.value) {
+                if self.pending_bytes > MAX_APPLY_BATCH_BYTES
+                    || self.pending.contains_dependency_of(&draft.value)
+                {
                     self.flush(tx).await?;
                 }
                 self.pending_bytes += resource.json_len();

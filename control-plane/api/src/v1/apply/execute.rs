@@ -1,12 +1,12 @@
 //! Applies resources in dependency order, so that every reference can be resolved.
 
 use super::ResourceKind;
-use super::response::ResponseBuilder;
 use super::batch::Batch;
 use super::one::ApplyContext;
 use super::order::dependency_order;
 use super::prune::prune;
 use super::request::RawResource;
+use super::response::ResponseBuilder;
 use crate::Problem;
 use crate::limits::APPLY_BATCH_SIZE;
 use crate::v1::monitors::unknown_dependency_error;
@@ -45,13 +45,18 @@ pub(super) async fn apply_all(
             match batch.upsert(tx, kind, index, resource).await {
                 Ok(outcome) if outcome.id.is_none_or(|id| applied.insert((kind, id))) => {
                     if kind == ResourceKind::Secret && !outcome.is_new {
-                        updated_secrets.extend(outcome.id.map(|id| (index, id, outcome.changes.clone())));
+                        updated_secrets
+                            .extend(outcome.id.map(|id| (index, id, outcome.changes.clone())));
                     }
                     response.add_upserted(index, kind, outcome)?;
                 }
                 Ok(_) => {
                     let message = "is the name of another resource of this kind in these files";
-                    response.add_rejected(index, resource, vec![FieldProblem::new("name", message)])?;
+                    response.add_rejected(
+                        index,
+                        resource,
+                        vec![FieldProblem::new("name", message)],
+                    )?;
                 }
                 Err(problem) => {
                     let mut errors = problem.into_field_errors()?;
@@ -72,9 +77,13 @@ pub(super) async fn apply_all(
     // Propagate secret changes last, so that a secret and its monitors can move to a new host in
     // the same request.
     for (index, id, changes) in updated_secrets {
-        if let Err(problem) =
-            propagate_changes(tx, ctx.api, (ctx.caller.organisation, SecretId::from_uuid(id)), &changes)
-                .await
+        if let Err(problem) = propagate_changes(
+            tx,
+            ctx.api,
+            (ctx.caller.organisation, SecretId::from_uuid(id)),
+            &changes,
+        )
+        .await
         {
             response.add_rejected(index, &resources[index], problem.into_field_errors()?)?;
         }
@@ -83,7 +92,11 @@ pub(super) async fn apply_all(
 }
 
 /// Rewrites "unknown parent" errors where the parent is in the request but could not be created.
-fn clarify_parent_errors(errors: &mut [FieldProblem], resource: &RawResource, resources: &[RawResource]) {
+fn clarify_parent_errors(
+    errors: &mut [FieldProblem],
+    resource: &RawResource,
+    resources: &[RawResource],
+) {
     for (index, parent) in resource.depends_on.iter().enumerate().take(MAX_DEPENDENCIES) {
         let unknown = unknown_dependency_error(index);
         if let Some(error) = errors.iter_mut().find(|error| **error == unknown)
@@ -99,7 +112,11 @@ fn clarify_parent_errors(errors: &mut [FieldProblem], resource: &RawResource, re
 fn plan_batches(resources: &[RawResource]) -> Vec<(ResourceKind, Vec<usize>)> {
     let mut batches = Vec::new();
     for &kind in ResourceKind::VARIANTS {
-        batches.extend(apply_order(resources, kind).chunks(APPLY_BATCH_SIZE).map(|chunk| (kind, chunk.to_vec())));
+        batches.extend(
+            apply_order(resources, kind)
+                .chunks(APPLY_BATCH_SIZE)
+                .map(|chunk| (kind, chunk.to_vec())),
+        );
     }
     batches
 }
@@ -107,10 +124,15 @@ fn plan_batches(resources: &[RawResource]) -> Vec<(ResourceKind, Vec<usize>)> {
 /// Returns the indices of the resources of `kind`, in apply order. Renames come first, so that a
 /// new resource can reuse a name that has been freed.
 fn apply_order(resources: &[RawResource], kind: ResourceKind) -> Vec<usize> {
-    let mut matching: Vec<_> =
-        resources.iter().enumerate().filter(|(_, resource)| resource.kind == kind.as_ref()).collect();
+    let mut matching: Vec<_> = resources
+        .iter()
+        .enumerate()
+        .filter(|(_, resource)| resource.kind == kind.as_ref())
+        .collect();
     matching.sort_by_key(|(_, resource)| resource.renamed_from.is_none());
-    let dependencies: Vec<_> =
-        matching.iter().map(|(_, resource)| (resource.name.as_str(), resource.depends_on.as_slice())).collect();
+    let dependencies: Vec<_> = matching
+        .iter()
+        .map(|(_, resource)| (resource.name.as_str(), resource.depends_on.as_slice()))
+        .collect();
     dependency_order(&dependencies).into_iter().map(|index| matching[index].0).collect()
 }

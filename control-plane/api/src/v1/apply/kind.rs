@@ -5,7 +5,8 @@ use super::{ManagedResource, UpsertOutcome};
 use crate::Problem;
 use crate::input::JsonBody;
 use crate::limits::{
-    MAX_CHANNELS, MAX_MAINTENANCE_WINDOWS, MAX_OBJECTIVES, MAX_REPORT_SCHEDULES, MAX_ROUTES, MAX_SECRETS, MAX_STATUS_PAGES,
+    MAX_CHANNELS, MAX_MAINTENANCE_WINDOWS, MAX_OBJECTIVES, MAX_REPORT_SCHEDULES, MAX_ROUTES,
+    MAX_SECRETS, MAX_STATUS_PAGES,
 };
 use crate::v1::channels::Channels;
 use crate::v1::definitions;
@@ -120,10 +121,15 @@ impl ResourceKind {
         let ApplyContext { api, caller, secret_values, .. } = ctx;
         match self {
             Self::Secret => {
-                Secrets::upsert(tx, api, caller, body, (existing.map(Id::from_uuid), secret_values)).await
+                Secrets::upsert(tx, api, caller, body, (existing.map(Id::from_uuid), secret_values))
+                    .await
             }
-            Self::Channel => Channels::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await,
-            Self::Monitor => Monitors::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await,
+            Self::Channel => {
+                Channels::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
+            }
+            Self::Monitor => {
+                Monitors::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
+            }
             Self::Route => Routes::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await,
             Self::MaintenanceWindow => {
                 MaintenanceWindows::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
@@ -157,7 +163,9 @@ impl ResourceKind {
             Self::Channel => Channels::delete(tx, caller, Id::from_uuid(id)).await,
             Self::Monitor => Monitors::delete(tx, caller, Id::from_uuid(id)).await,
             Self::Route => Routes::delete(tx, caller, Id::from_uuid(id)).await,
-            Self::MaintenanceWindow => MaintenanceWindows::delete(tx, caller, Id::from_uuid(id)).await,
+            Self::MaintenanceWindow => {
+                MaintenanceWindows::delete(tx, caller, Id::from_uuid(id)).await
+            }
             Self::Objective => {
                 definitions::delete_by_id::<_, Objective>(tx, caller, Id::from_uuid(id)).await
             }

@@ -2,22 +2,21 @@
 //!
 //! To support a new kind of resource, implement [`ManagedResource`] for it and add it to `kind.rs`.
 
-mod response;
 mod batch;
+mod execute;
 mod kind;
 mod one;
 mod order;
 mod prune;
 mod request;
+mod response;
 mod unchanged;
-mod execute;
 
 use crate::admission::RequestMemory;
 use crate::caller::Viewer;
 use crate::input::JsonBody;
 use crate::limits::{MAX_APPLY_BYTES, SOURCE_PATH_LIMITS};
 use crate::{Api, Problem, body};
-use response::ResponseBuilder;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use hyperverge_api_types as types;
@@ -25,6 +24,7 @@ use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::audit::Changes;
 use kind::ResourceKind;
+use response::ResponseBuilder;
 use serde::de::IgnoredAny;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -78,7 +78,8 @@ async fn apply(
     let body = body::read(request, MAX_APPLY_BYTES, |bytes| memory.reserve(bytes)).await?;
     let settings = api.shared.settings();
     let parse_memory = memory.clone();
-    let parsing = body::process(body, move |body| request::parse(body, &settings.limits, &parse_memory));
+    let parsing =
+        body::process(body, move |body| request::parse(body, &settings.limits, &parse_memory));
     let (options, resources) = parsing.await??;
 
     if caller.role < Role::Editor && !options.dry_run {
@@ -88,10 +89,13 @@ async fn apply(
     }
 
     let source = super::sources::parse_name("source", &options.source)?;
-    let repository = options.repository.as_ref().map(|name| super::sources::parse_name("repository", name));
+    let repository =
+        options.repository.as_ref().map(|name| super::sources::parse_name("repository", name));
     let repository = repository.transpose()?;
     let (max_paths, max_bytes) = SOURCE_PATH_LIMITS;
-    if options.paths.len() > max_paths || options.paths.iter().map(String::len).sum::<usize>() > max_bytes {
+    if options.paths.len() > max_paths
+        || options.paths.iter().map(String::len).sum::<usize>() > max_bytes
+    {
         return Err(Problem::invalid_field(
             "paths",
             format!("must be at most {max_paths}, with {max_bytes} bytes together"),
@@ -104,12 +108,19 @@ async fn apply(
     let options = ApplyOptions { source, repository, ..options };
 
     let mut response = ResponseBuilder::new(memory);
-    let secret_sources = resources.iter().filter_map(|resource| resource.secret_source.clone()).collect();
+    let secret_sources =
+        resources.iter().filter_map(|resource| resource.secret_source.clone()).collect();
     let secret_values = super::secrets::fetch_external_values(&api, caller, secret_sources).await;
     let unchanged = &unchanged::find(&api, caller, &resources).await?;
 
     let (_bulk_guard, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    let ctx = one::ApplyContext { api: &api, caller, options: &options, secret_values: &secret_values, unchanged };
+    let ctx = one::ApplyContext {
+        api: &api,
+        caller,
+        options: &options,
+        secret_values: &secret_values,
+        unchanged,
+    };
     execute::apply_all(&mut tx, ctx, &resources, &mut response).await?;
 
     let should_commit = !options.dry_run && !response.has_errors();

@@ -57,10 +57,19 @@ pub(super) async fn upsert(
     let Some(id) = outcome.id else { return Ok(outcome) };
 
     // If the request does not specify a repository, keep the resource's existing one.
-    let existing_repository = owner.as_ref().filter(|_| conflict.is_none()).and_then(|owner| owner.repository.clone());
-    let new_owner =
-        Owner { source: options.source.clone(), repository: options.repository.clone().or(existing_repository) };
-    sources::set_owner(tx, caller.organisation, (kind.as_ref(), &[id]), (&new_owner, &options.paths)).await?;
+    let existing_repository =
+        owner.as_ref().filter(|_| conflict.is_none()).and_then(|owner| owner.repository.clone());
+    let new_owner = Owner {
+        source: options.source.clone(),
+        repository: options.repository.clone().or(existing_repository),
+    };
+    sources::set_owner(
+        tx,
+        caller.organisation,
+        (kind.as_ref(), &[id]),
+        (&new_owner, &options.paths),
+    )
+    .await?;
 
     if existing.is_some() && (owner.is_none() || conflict.is_some()) {
         let changes = match conflict {
@@ -70,8 +79,12 @@ pub(super) async fn upsert(
         outcome.changes.extend(Changes::from(changes.clone()));
         let kind = kind.audit_name();
         let id = id.to_string();
-        audit::record(tx, &caller, AuditEvent { action: "changed", kind, id, name: &outcome.name, changes })
-            .await?;
+        audit::record(
+            tx,
+            &caller,
+            AuditEvent { action: "changed", kind, id, name: &outcome.name, changes },
+        )
+        .await?;
     }
     Ok(outcome)
 }

@@ -55,10 +55,14 @@ mod tests {
         while !remaining.is_empty() {
             let is_ready = |index: &usize| {
                 let (name, parents) = monitors[*index];
-                parents.iter().all(|parent| parent == name || !pending_names.contains(parent.as_str()))
+                parents
+                    .iter()
+                    .all(|parent| parent == name || !pending_names.contains(parent.as_str()))
             };
             remaining.rotate_left(remaining.iter().position(is_ready).unwrap_or(0));
-            ordered.extend(remaining.pop_front().inspect(|index| _ = pending_names.remove(monitors[*index].0)));
+            ordered.extend(
+                remaining.pop_front().inspect(|index| _ = pending_names.remove(monitors[*index].0)),
+            );
         }
         ordered
     }

@@ -1,7 +1,7 @@
 //! Deletes resources that are no longer defined by their source.
 
-use super::response::ResponseBuilder;
 use super::one::repository_conflict;
+use super::response::ResponseBuilder;
 use super::{ApplyOptions, ResourceKind};
 use crate::Problem;
 use crate::v1::monitors::{self, PruneOutcome, Referrers};
@@ -24,15 +24,20 @@ pub(super) async fn prune(
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
     let managed = sources::list_resources(tx, organisation, &options.source).await?.into_iter();
-    let managed = managed.filter(|entry| repository_conflict(entry.repository.as_deref(), options).is_none());
-    let managed = managed.filter_map(|entry| Some((entry.kind.parse().ok()?, entry.resource_id, entry.paths)));
+    let managed =
+        managed.filter(|entry| repository_conflict(entry.repository.as_deref(), options).is_none());
+    let managed = managed
+        .filter_map(|entry| Some((entry.kind.parse().ok()?, entry.resource_id, entry.paths)));
     let mut queue: VecDeque<(ResourceKind, Uuid, _)> =
         managed.filter(|(kind, id, _)| !applied.contains(&(*kind, *id))).collect();
 
     // Delete referrers first: the first group references monitors, and monitors and routes
     // reference channels.
     queue.make_contiguous().sort_by_key(|(kind, ..)| match kind {
-        ResourceKind::MaintenanceWindow | ResourceKind::StatusPage | ResourceKind::Objective | ResourceKind::ReportSchedule => 0,
+        ResourceKind::MaintenanceWindow
+        | ResourceKind::StatusPage
+        | ResourceKind::Objective
+        | ResourceKind::ReportSchedule => 0,
         ResourceKind::Monitor | ResourceKind::Route => 1,
         ResourceKind::Channel => 2,
         ResourceKind::Secret => 3,
@@ -42,7 +47,8 @@ pub(super) async fn prune(
     while let Some((kind, id, paths)) = queue.pop_front() {
         if kind == ResourceKind::Monitor {
             let monitors: VecDeque<_>;
-            (monitors, queue) = queue.into_iter().partition(|(kind, ..)| *kind == ResourceKind::Monitor);
+            (monitors, queue) =
+                queue.into_iter().partition(|(kind, ..)| *kind == ResourceKind::Monitor);
             let paths_by_monitor = monitors
                 .into_iter()
                 .map(|(_, id, paths)| (id, paths))
@@ -65,7 +71,11 @@ pub(super) async fn prune(
             }
             Err(problem) if consecutive_failures > queue.len() => {
                 let name = kind.name_index().find_name(tx, organisation, id).await?;
-                response.add_prune_failure(kind, name.unwrap_or_default(), problem.into_field_errors()?)?;
+                response.add_prune_failure(
+                    kind,
+                    name.unwrap_or_default(),
+                    problem.into_field_errors()?,
+                )?;
             }
             Err(_) => {
                 consecutive_failures += 1;
@@ -102,8 +112,9 @@ async fn prune_monitors(
 
 /// Returns a warning if a resource was applied from a path that this request did not read.
 fn unread_path_warning(stored_paths: &[String], request_paths: &[String]) -> Option<String> {
-    let was_read =
-        |path: &String| request_paths.iter().any(|prefix| prefix == "." || Path::new(path).starts_with(prefix));
+    let was_read = |path: &String| {
+        request_paths.iter().any(|prefix| prefix == "." || Path::new(path).starts_with(prefix))
+    };
     let unread: Vec<&str> =
         stored_paths.iter().filter(|path| !was_read(path)).map(String::as_str).collect();
     (!request_paths.is_empty() && !unread.is_empty()).then(|| {

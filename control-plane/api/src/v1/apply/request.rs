@@ -60,15 +60,19 @@ pub(super) fn parse(
     // Require an actual array. The regular parser accepts a single string as a list, and treating
     // that as empty would prune everything.
     let list = list.ok_or_else(|| Problem::invalid_field("resources", "must be a list"))?;
-    let max_resources = ResourceKind::VARIANTS.iter().map(|kind| kind.max_per_request(limits)).sum();
+    let max_resources =
+        ResourceKind::VARIANTS.iter().map(|kind| kind.max_per_request(limits)).sum();
     let mut deserializer = serde_json::Deserializer::from_str(list);
     // The list is known to be valid JSON, so this can only fail if it is too long.
-    let items = deserializer.deserialize_seq(BoundedListVisitor(max_resources)).map_err(|_| too_many_error(max_resources, "resources"))?;
+    let items = deserializer
+        .deserialize_seq(BoundedListVisitor(max_resources))
+        .map_err(|_| too_many_error(max_resources, "resources"))?;
 
     let mut resources = Vec::new();
     let mut peak_memory = 0;
     for (index, item) in items.into_iter().enumerate() {
-        let invalid_resource = |rule: String| Problem::invalid_field(format!("resources[{index}]"), rule);
+        let invalid_resource =
+            |rule: String| Problem::invalid_field(format!("resources[{index}]"), rule);
         let json = body.slice_ref(item.get().as_bytes());
         peak_memory = peak_memory.max(estimate_resource_memory(&json).map_err(invalid_resource)?);
         let resource = RawResource::new(json).map_err(|rule| invalid_resource(rule.to_owned()))?;
@@ -77,8 +81,13 @@ pub(super) fn parse(
     }
 
     for kind in ResourceKind::VARIANTS {
-        if resources.iter().filter(|resource| resource.kind == kind.as_ref()).count() > kind.max_per_request(limits) {
-            return Err(too_many_error(kind.max_per_request(limits), &format!("of the kind {}", kind.as_ref())));
+        if resources.iter().filter(|resource| resource.kind == kind.as_ref()).count()
+            > kind.max_per_request(limits)
+        {
+            return Err(too_many_error(
+                kind.max_per_request(limits),
+                &format!("of the kind {}", kind.as_ref()),
+            ));
         }
     }
     memory.reserve(peak_memory)?;
@@ -87,7 +96,11 @@ pub(super) fn parse(
 
 /// Parses the request's options by substituting `[]` for `list`, which must be a subslice of
 /// `body`.
-fn parse_options(body: &[u8], list: Option<&str>, memory: &RequestMemory) -> Result<ApplyOptions, Problem> {
+fn parse_options(
+    body: &[u8],
+    list: Option<&str>,
+    memory: &RequestMemory,
+) -> Result<ApplyOptions, Problem> {
     let parts = list.map_or([body, &[], &[]], |list| {
         let start = list.as_ptr().addr() - body.as_ptr().addr();
         [&body[..start], b"[]", &body[start + list.len()..]]
@@ -105,10 +118,10 @@ fn estimate_resource_memory(json: &[u8]) -> Result<usize, String> {
 
 fn check_size(bytes: usize) -> Result<(), String> {
     if bytes <= MAX_APPLY_RESOURCE_BYTES {
-Ok(())
-} else {
-Err(format!("must be at most {MAX_APPLY_RESOURCE_BYTES} bytes"))
-}
+        Ok(())
+    } else {
+        Err(format!("must be at most {MAX_APPLY_RESOURCE_BYTES} bytes"))
+    }
 }
 
 fn too_many_error(max: usize, noun: &str) -> Problem {
@@ -135,17 +148,20 @@ impl RawResource {
 
         let parents = fields.get("depends_on").map(|list| serde_json::from_str(list.get()));
         let parents: Vec<&RawValue> = parents.and_then(Result::ok).unwrap_or_default();
-        let depends_on = parents.into_iter().filter_map(parse_truncated).take(MAX_DEPENDENCIES).collect();
+        let depends_on =
+            parents.into_iter().filter_map(parse_truncated).take(MAX_DEPENDENCIES).collect();
         let kind = ResourceKind::parse_lenient(&truncated_field("kind"))
             .map_or_else(|| truncated_field("kind"), |kind| kind.as_ref().to_owned());
 
-        let string_field =
-            |name| fields.get(name).and_then(|value| serde_json::from_str::<String>(value.get()).ok());
+        let string_field = |name| {
+            fields.get(name).and_then(|value| serde_json::from_str::<String>(value.get()).ok())
+        };
         let cap_length =
             |name: String| name.chars().take(MAX_SUPPRESSION_TEXT_CHARS + 1).collect::<String>();
         let name = string_field("name").map(cap_length).unwrap_or_default();
         let renamed_from = string_field("renamed_from").map(cap_length);
-        let source = if kind == ResourceKind::Secret.as_ref() { fields.get("source") } else { None };
+        let source =
+            if kind == ResourceKind::Secret.as_ref() { fields.get("source") } else { None };
         let secret_source = source.and_then(|source| serde_json::from_str(source.get()).ok());
         Ok(Self { kind, name, renamed_from, depends_on, secret_source, json: json.clone() })
     }

@@ -37,15 +37,24 @@ impl ResponseBuilder {
         self.error_count >= MAX_BULK_ERRORS
     }
 
-    pub(super) fn add_upserted(&mut self, index: usize, kind: ResourceKind, outcome: UpsertOutcome) -> Result<(), Problem> {
+    pub(super) fn add_upserted(
+        &mut self,
+        index: usize,
+        kind: ResourceKind,
+        outcome: UpsertOutcome,
+    ) -> Result<(), Problem> {
         if !outcome.is_new && outcome.changes.is_empty() {
             self.unchanged_count += 1;
             return Ok(());
         }
 
         let action = if outcome.is_new { ApplyAction::Created } else { ApplyAction::Changed };
-        let changes = if self.items_bytes < MAX_APPLY_DIFF_BYTES { outcome.changes } else { Changes::new() };
-        self.push_item(AppliedChange { changes, ..new_item(Some(index), kind.as_ref(), outcome.name, action) })
+        let changes =
+            if self.items_bytes < MAX_APPLY_DIFF_BYTES { outcome.changes } else { Changes::new() };
+        self.push_item(AppliedChange {
+            changes,
+            ..new_item(Some(index), kind.as_ref(), outcome.name, action)
+        })
     }
 
     pub(super) fn add_rejected(
@@ -54,8 +63,12 @@ impl ResponseBuilder {
         resource: &RawResource,
         errors: Vec<FieldProblem>,
     ) -> Result<(), Problem> {
-        let item =
-            new_item(Some(index), &resource.kind, truncate_name(&resource.name), ApplyAction::Refused);
+        let item = new_item(
+            Some(index),
+            &resource.kind,
+            truncate_name(&resource.name),
+            ApplyAction::Refused,
+        );
         self.push_item(AppliedChange { errors, ..item })
     }
 
@@ -110,7 +123,8 @@ impl ResponseBuilder {
             ApplyResult { applied, unchanged: self.unchanged_count, items: self.items, truncated };
         let mut json = Vec::with_capacity(self.items_bytes + ENVELOPE_BYTES);
         serde_json::to_writer(&mut json, &result).map_err(Problem::internal)?;
-        Ok(([(CONTENT_TYPE, "application/json")], self.memory.hold_until_sent(json)).into_response())
+        Ok(([(CONTENT_TYPE, "application/json")], self.memory.hold_until_sent(json))
+            .into_response())
     }
 }
 

@@ -22,7 +22,10 @@ pub(super) async fn find(
     caller: Caller,
     resources: &[RawResource],
 ) -> Result<UnchangedMonitors, Problem> {
-    let requested = resources.iter().enumerate().filter(|(_, resource)| resource.kind == ResourceKind::Monitor.as_ref());
+    let requested = resources
+        .iter()
+        .enumerate()
+        .filter(|(_, resource)| resource.kind == ResourceKind::Monitor.as_ref());
     let mut unchanged = UnchangedMonitors::new();
     for batch in requested.collect::<Vec<_>>().chunks(APPLY_BATCH_SIZE) {
         let names = valid_slugs(batch.iter().map(|(_, resource)| *resource));

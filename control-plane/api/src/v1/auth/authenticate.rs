@@ -35,7 +35,8 @@ pub(in crate::v1) async fn authenticate_user(
     throttle
         .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
-    let verification = api.passwords.verify(credentials.password, password_hash, is_known_network).await;
+    let verification =
+        api.passwords.verify(credentials.password, password_hash, is_known_network).await;
     let is_password_correct = verification.inspect_err(|_| throttle.cancel_attempt(&origin))?;
 
     let invalid_credentials = Problem::unauthenticated("e-mail or password is wrong");
@@ -81,7 +82,10 @@ pub(in crate::v1) async fn password_block_reason(
     }
     let suspended_message =
         "the sign-in provider has suspended this account; sign in through it, or ask an admin";
-    Ok(users::active_role(tx, user.organisation, user.id).await?.is_none().then_some(suspended_message))
+    Ok(users::active_role(tx, user.organisation, user.id)
+        .await?
+        .is_none()
+        .then_some(suspended_message))
 }
 
 async fn remember_network(api: &Api, user: User, network: Network) -> Result<User, Problem> {

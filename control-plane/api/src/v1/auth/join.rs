@@ -1,7 +1,7 @@
 //! `POST /auth/join`: accepts an invitation.
 
 use super::invitation::invitation_gone;
-use super::{user_agent, issue_tokens};
+use super::{issue_tokens, user_agent};
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
 use crate::{Api, Problem};
@@ -48,7 +48,8 @@ pub(super) async fn join(
     // back, so the link is not consumed yet.
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let link = links::redeem(&mut tx, INVITATION, hash.clone(), now).await?.ok_or_else(invitation_gone)?;
+    let link =
+        links::redeem(&mut tx, INVITATION, hash.clone(), now).await?.ok_or_else(invitation_gone)?;
     if !methods::allows_passwords(&mut tx, &api.shared.settings().oidc, link.organisation_id)
         .await?
     {
@@ -73,7 +74,14 @@ pub(super) async fn join(
         other => other.into(),
     })?;
     let changes = Diff::added(&Field::Role(user.role));
-    audit::record_user_action(&mut tx, &Author::from_user(&user, network), "joined", &user, changes).await?;
+    audit::record_user_action(
+        &mut tx,
+        &Author::from_user(&user, network),
+        "joined",
+        &user,
+        changes,
+    )
+    .await?;
 
     let session_id = hyperverge_control_base::clock::new_id();
     let pair = issue_tokens(&mut tx, &api, &user, session_id, user_agent(&headers)).await?;

@@ -1,6 +1,6 @@
 //! `POST /auth/login`, which signs in with an email address and password.
 
-use super::{user_agent, issue_tokens, authenticate_user};
+use super::{authenticate_user, issue_tokens, user_agent};
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
 use crate::{Api, Problem};
@@ -28,9 +28,14 @@ pub(super) async fn login(
 
     let mut tx = api.shared.store.begin().await?;
     audit::record_sign_in(&mut tx, &user, network, "password").await?;
-    let pair =
-        issue_tokens(&mut tx, &api, &user, hyperverge_control_base::clock::new_id(), user_agent(&headers))
-            .await?;
+    let pair = issue_tokens(
+        &mut tx,
+        &api,
+        &user,
+        hyperverge_control_base::clock::new_id(),
+        user_agent(&headers),
+    )
+    .await?;
     tx.commit().await?;
     Ok(super::token_response(pair, &api, use_cookie))
 }

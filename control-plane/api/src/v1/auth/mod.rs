@@ -1,22 +1,22 @@
 //! Authentication endpoints.
 
+mod authenticate;
 mod cookie;
-mod two_factor;
 mod forgot;
 mod invitation;
 mod join;
 mod login;
 mod logout;
 mod oidc;
-mod authenticate;
 mod refresh;
 mod register;
 mod reset;
 mod setup;
+mod two_factor;
 
-pub(super) use two_factor::{CodeOutcome, record_code_attempt, verify_code as require_code};
+pub(super) use authenticate::{authenticate_user, password_block_reason};
 pub(super) use oidc::start_sign_in;
-pub(super) use authenticate::{password_block_reason, authenticate_user};
+pub(super) use two_factor::{CodeOutcome, record_code_attempt, verify_code as require_code};
 
 use crate::limits;
 use crate::{Api, Problem};
@@ -35,7 +35,8 @@ use hyperverge_control_store::users::User;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-const PASSWORDS_DISABLED_MESSAGE: &str = "passwords are turned off; sign in through the sign-in provider";
+const PASSWORDS_DISABLED_MESSAGE: &str =
+    "passwords are turned off; sign in through the sign-in provider";
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -61,11 +62,11 @@ pub(super) fn account_router() -> OpenApiRouter<Api> {
 /// set.
 fn token_response(mut pair: types::TokenPair, api: &Api, use_cookie: bool) -> Response {
     if use_cookie {
-let token = std::mem::take(&mut pair.refresh_token);
-            (cookie::set_session(&token, api.is_https()), Json(pair)).into_response()
-} else {
-Json(pair).into_response()
-}
+        let token = std::mem::take(&mut pair.refresh_token);
+        (cookie::set_session(&token, api.is_https()), Json(pair)).into_response()
+    } else {
+        Json(pair).into_response()
+    }
 }
 
 /// Stores a new refresh token for the session, and signs an access token.
@@ -78,7 +79,8 @@ async fn issue_tokens(
     session_id: SessionId,
     client: Option<String>,
 ) -> Result<types::TokenPair, Problem> {
-    let (refresh_token, hash) = opaque::REFRESH.generate(&mut hyperverge_control_base::clock::rng());
+    let (refresh_token, hash) =
+        opaque::REFRESH.generate(&mut hyperverge_control_base::clock::rng());
     let now = tx.now().await?;
     let lifetime = TimeDelta::from_std(limits::REFRESH_TOKEN_TTL);
     let session = LoginSession {

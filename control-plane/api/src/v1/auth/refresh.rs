@@ -32,7 +32,8 @@ pub(super) async fn refresh(
     let token = request.refresh_token.or_else(|| cookie::read_session(&headers));
     let invalid_token =
         || Problem::unauthenticated("the refresh token is not valid any more; sign in again");
-    let hash = token.and_then(|token| opaque::REFRESH.hash_token(&token)).ok_or_else(invalid_token)?;
+    let hash =
+        token.and_then(|token| opaque::REFRESH.hash_token(&token)).ok_or_else(invalid_token)?;
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
@@ -46,7 +47,8 @@ pub(super) async fn refresh(
             session
         }
         Redemption::Reused(session) => {
-            login_sessions::revoke_family(&mut tx, session.organisation, session.family, now).await?;
+            login_sessions::revoke_family(&mut tx, session.organisation, session.family, now)
+                .await?;
             tx.commit().await?;
             warn!(user = %session.user, family = %session.family,
                 "a refresh token was used twice, so its session was ended");

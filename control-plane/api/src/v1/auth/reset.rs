@@ -54,7 +54,8 @@ pub(super) async fn reset(
 
     access::change_password(&mut tx, &user, &password_hash, None).await?;
     let author = Author::from_user(&user, network);
-    audit::record_user_action(&mut tx, &author, "reset the password of", &user, Diff::default()).await?;
+    audit::record_user_action(&mut tx, &author, "reset the password of", &user, Diff::default())
+        .await?;
     tx.commit().await?;
     spawn_account_email(&api.shared, AccountEmail::password_changed(&user));
     Ok(StatusCode::NO_CONTENT)

@@ -11,10 +11,12 @@ use hyperverge_logging::warn;
 /// has an owner.
 pub(super) fn require_code(api: &Api, code: Option<&str>) -> Result<(), Problem> {
     match SingleHostSetup::detect(&api.shared.settings()) {
-        Some(host) if !code.is_some_and(|code| host.verify_setup_code(code)) => Err(Problem::forbidden(
-            "the setup code is missing or wrong; open the whole address that the installation \
+        Some(host) if !code.is_some_and(|code| host.verify_setup_code(code)) => {
+            Err(Problem::forbidden(
+                "the setup code is missing or wrong; open the whole address that the installation \
                  printed, which is also in the file one-host/address of its data folder",
-        )),
+            ))
+        }
         _ => Ok(()),
     }
 }

@@ -27,13 +27,18 @@ pub(in crate::v1) async fn verify_code(
     let factor = second_factors::get(&mut tx, &api.shared.keys, user_key).await?;
     drop(tx);
     let Some((factor, Some(_))) = factor else { return Ok(CodeOutcome::Accepted) };
-    let Some(code) = code.filter(|code| !code.trim().is_empty()) else { return Ok(CodeOutcome::Missing) };
+    let Some(code) = code.filter(|code| !code.trim().is_empty()) else {
+        return Ok(CodeOutcome::Missing);
+    };
 
     let attempt = record_code_attempt(api, user)?;
     let mut tx = api.shared.store.begin().await?;
     let is_valid = match factor.verify(code, hyperverge_control_base::clock::wall()) {
         Some(step) => second_factors::mark_step_used(&mut tx, user_key, step).await?,
-        None => second_factors::redeem_recovery_code(&mut tx, user_key, hash_recovery_code(code)).await?,
+        None => {
+            second_factors::redeem_recovery_code(&mut tx, user_key, hash_recovery_code(code))
+                .await?
+        }
     };
     tx.commit().await?;
 

@@ -39,13 +39,17 @@ pub(super) async fn create(
     let until = request.to.map_or(now, Timestamp::from);
     let from = request.from.map_or(until.saturating_sub(DAY), Timestamp::from);
     let mut errors = Vec::from_iter(validate_time_range(from, until, now));
-    let Some((monitor_id, current)) = find_monitor(&mut tx, organisation, &request.monitor, now).await?
+    let Some((monitor_id, current)) =
+        find_monitor(&mut tx, organisation, &request.monitor, now).await?
     else {
         errors.push(FieldProblem::new("monitor", "must be the id or the name of a monitor"));
         return Err(Problem::invalid(merge_problems(problems, errors)));
     };
     if current.kind == Kind::Heartbeat {
-        return Err(Problem::invalid_field("monitor", "must not be a job, because no region checks it"));
+        return Err(Problem::invalid_field(
+            "monitor",
+            "must not be a job, because no region checks it",
+        ));
     }
 
     let proposed = build_proposed_spec(&current, request)?;
@@ -68,7 +72,10 @@ pub(super) async fn create(
     let report = result.map_err(|error| match error {
         BacktestError::TooManyResults => {
             let max_results = limits::MAX_BACKTEST_RESULTS;
-            Problem::invalid_field("from", format!("must leave at most {max_results} results until to"))
+            Problem::invalid_field(
+                "from",
+                format!("must leave at most {max_results} results until to"),
+            )
         }
         BacktestError::Store(error) => error.into(),
         BacktestError::Interrupted(error) => Problem::internal(error),

@@ -3,13 +3,18 @@
 use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types as types;
 use hyperverge_control_core::backtest::{
-    OutageComparison, Difference, Outage, NotificationRecord, BacktestParams, Report, count_differences,
+    BacktestParams, Difference, NotificationRecord, Outage, OutageComparison, Report,
+    count_differences,
 };
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub(super) fn to_response(id: MonitorId, params: &BacktestParams, report: Report) -> types::Backtest {
+pub(super) fn to_response(
+    id: MonitorId,
+    params: &BacktestParams,
+    report: Report,
+) -> types::Backtest {
     let Report { summary, proposed, current, actual, input_stats, caveats, .. } = report;
     types::Backtest {
         monitor: types::BacktestMonitor { id: id.as_uuid(), name: params.current.name.clone() },

@@ -7,7 +7,9 @@
 use super::CachedItem;
 use super::read::{BoardUpdate, scale_by_monitor_count};
 use crate::Problem;
-use crate::limits::{DASHBOARD_REFRESH_INTERVAL, DASHBOARD_PAGE_SIZE, MAX_DASHBOARD_AGE, DASHBOARD_CHANGE_RETENTION};
+use crate::limits::{
+    DASHBOARD_CHANGE_RETENTION, DASHBOARD_PAGE_SIZE, DASHBOARD_REFRESH_INTERVAL, MAX_DASHBOARD_AGE,
+};
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::RegionState;
 use hyperverge_control_core::ids::MonitorId;
@@ -37,7 +39,8 @@ impl CachedDashboard {
     /// Returns `true` if a refresh is due. The interval grows when refreshes are slow.
     pub(super) fn is_stale(&self) -> bool {
         self.last_refresh.is_none_or(|(refreshed, duration)| {
-            refreshed.elapsed() >= (duration * 10).clamp(DASHBOARD_REFRESH_INTERVAL, self.max_age() / 3)
+            refreshed.elapsed()
+                >= (duration * 10).clamp(DASHBOARD_REFRESH_INTERVAL, self.max_age() / 3)
         })
     }
 
@@ -51,7 +54,10 @@ impl CachedDashboard {
         scale_by_monitor_count(MAX_DASHBOARD_AGE, self.items.len())
     }
 
-    pub(super) fn apply_refresh(&mut self, BoardUpdate { context: ctx, items, removed_ids: deleted_ids }: BoardUpdate) {
+    pub(super) fn apply_refresh(
+        &mut self,
+        BoardUpdate { context: ctx, items, removed_ids: deleted_ids }: BoardUpdate,
+    ) {
         let now = ctx.now;
         for mut item in items {
             item.held_until = ctx.suppressed_until(&item);
@@ -88,23 +94,32 @@ impl CachedDashboard {
 
         // Change history cannot start before the first refresh, because earlier deletions are
         // unknown.
-        self.history_start =
-            if self.history_start == Timestamp::UNIX_EPOCH { now } else { self.history_start.max(retention_cutoff) };
-        (self.regions, self.lag_seconds, self.refreshed_at) =
-            (ctx.regions, ctx.lag_seconds, now);
+        self.history_start = if self.history_start == Timestamp::UNIX_EPOCH {
+            now
+        } else {
+            self.history_start.max(retention_cutoff)
+        };
+        (self.regions, self.lag_seconds, self.refreshed_at) = (ctx.regions, ctx.lag_seconds, now);
     }
 
-    pub(super) fn changes_since(&self, since: Option<Timestamp>) -> Result<types::Board<CachedItem>, Problem> {
+    pub(super) fn changes_since(
+        &self,
+        since: Option<Timestamp>,
+    ) -> Result<types::Board<CachedItem>, Problem> {
         // Accept a `since` slightly newer than this cache, because it may have come from another
         // process.
-        let valid_range = self.history_start..self.refreshed_at.saturating_add(DASHBOARD_CHANGE_RETENTION);
+        let valid_range =
+            self.history_start..self.refreshed_at.saturating_add(DASHBOARD_CHANGE_RETENTION);
         if since.is_some_and(|since| !valid_range.contains(&since)) {
             return Err(Problem::gone("`since` is too old; leave it out"));
         }
 
         let since = since.unwrap_or(Timestamp::MIN);
         let changed = self.items.values().filter(|(changed_at, _)| *changed_at > since);
-        let deleted = self.deleted.iter().filter(|(deleted_at, _)| *deleted_at > since && since > Timestamp::MIN);
+        let deleted = self
+            .deleted
+            .iter()
+            .filter(|(deleted_at, _)| *deleted_at > since && since > Timestamp::MIN);
         Ok(types::Board {
             regions: self.regions.clone(),
             counts: self.counts.clone(),

@@ -29,11 +29,12 @@ impl DashboardContext {
         let now = tx.now().await?;
         let lag = states::max_result_lag(tx, Some(organisation), now).await?;
         let suppressions = suppressions::list_active(tx, organisation, now).await?;
-        let silenced_members = if suppressions.iter().any(|suppression| suppression.incident_id.is_some()) {
-            groups::silenced_members(tx, organisation, now).await?
-        } else {
-            BTreeMap::new()
-        };
+        let silenced_members =
+            if suppressions.iter().any(|suppression| suppression.incident_id.is_some()) {
+                groups::silenced_members(tx, organisation, now).await?
+            } else {
+                BTreeMap::new()
+            };
 
         Ok(Self {
             organisation,
@@ -61,7 +62,11 @@ impl DashboardContext {
             .iter()
             .filter(|suppression| suppression.matchers.matches_monitor(&item.name, &item.labels));
         let group_silence_end = self.silenced_members.get(&MonitorId::from_uuid(item.id)).copied();
-        matching.map(|suppression| suppression.ends_at).chain(group_silence_end).max().map(ApiTimestamp::from)
+        matching
+            .map(|suppression| suppression.ends_at)
+            .chain(group_silence_end)
+            .max()
+            .map(ApiTimestamp::from)
     }
 }
 

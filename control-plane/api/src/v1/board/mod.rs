@@ -2,9 +2,9 @@
 //!
 //! Each console polls it every two seconds, so the data comes from a shared `cache`.
 
+mod cache;
 mod checks;
 mod items;
-mod cache;
 mod page;
 mod read;
 mod refresh;

@@ -4,7 +4,10 @@
 //! monitors are reloaded in round-robin order to pick up their regions' latest checks.
 
 use super::items::DashboardContext;
-use crate::limits::{DASHBOARD_FULL_REFRESH_PERIOD, DASHBOARD_SCALING_THRESHOLD, DASHBOARD_PAGE_SIZE, MAX_DASHBOARD_READERS};
+use crate::limits::{
+    DASHBOARD_FULL_REFRESH_PERIOD, DASHBOARD_PAGE_SIZE, DASHBOARD_SCALING_THRESHOLD,
+    MAX_DASHBOARD_READERS,
+};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -45,17 +48,20 @@ impl BoardReader {
 
         let count = stamps.len().max(1);
         let age = now.abs_diff(self.last_read_at).to_std();
-        let yield_to_ingest = count > DASHBOARD_SCALING_THRESHOLD && states::is_catching_up(&mut tx, now).await?;
+        let yield_to_ingest =
+            count > DASHBOARD_SCALING_THRESHOLD && states::is_catching_up(&mut tx, now).await?;
         let batch_size = match (regions == self.regions, yield_to_ingest) {
             (false, _) => count,
             (true, true) => 0,
             (true, false) => refresh_batch_size(count, age),
         };
 
-        let is_in_batch = |index: usize| (index + count - self.next_index % count) % count < batch_size;
+        let is_in_batch =
+            |index: usize| (index + count - self.next_index % count) % count < batch_size;
         let due = stamps.iter().enumerate();
-        let due = due
-            .filter(|(index, (id, stamp))| is_in_batch(*index) || self.stamps.get(id) != Some(stamp));
+        let due = due.filter(|(index, (id, stamp))| {
+            is_in_batch(*index) || self.stamps.get(id) != Some(stamp)
+        });
         let due: Vec<MonitorId> = due.map(|(_, (id, _))| *id).collect();
         drop(tx);
 
@@ -63,23 +69,32 @@ impl BoardReader {
         // it.
         let load_page = |ids| load_items(store, &context, ids);
         let pages: Vec<_> = due.chunks(DASHBOARD_PAGE_SIZE).map(load_page).collect();
-        let items = stream::iter(pages).buffer_unordered(MAX_DASHBOARD_READERS).try_concat().await?;
+        let items =
+            stream::iter(pages).buffer_unordered(MAX_DASHBOARD_READERS).try_concat().await?;
 
-        let removed_ids = self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
-        *self = Self { last_read_at: now, regions, stamps, next_index: (self.next_index + batch_size) % count };
+        let removed_ids =
+            self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
+        *self = Self {
+            last_read_at: now,
+            regions,
+            stamps,
+            next_index: (self.next_index + batch_size) % count,
+        };
         Ok(BoardUpdate { context, items, removed_ids })
     }
 }
 
 /// Scales `duration` with the number of monitors, to bound the database load of a large dashboard.
 pub(super) fn scale_by_monitor_count(duration: Duration, count: usize) -> Duration {
-    duration.mul_f64(count.max(DASHBOARD_SCALING_THRESHOLD) as f64 / DASHBOARD_SCALING_THRESHOLD as f64)
+    duration
+        .mul_f64(count.max(DASHBOARD_SCALING_THRESHOLD) as f64 / DASHBOARD_SCALING_THRESHOLD as f64)
 }
 
 /// Returns the number of unchanged monitors to reload, given the total `count` and the `age` of the
 /// last refresh.
 fn refresh_batch_size(count: usize, age: Duration) -> usize {
-    let fraction = age.div_duration_f64(scale_by_monitor_count(DASHBOARD_FULL_REFRESH_PERIOD, count));
+    let fraction =
+        age.div_duration_f64(scale_by_monitor_count(DASHBOARD_FULL_REFRESH_PERIOD, count));
     ((count as f64 * fraction) as usize).max(DASHBOARD_PAGE_SIZE).min(count)
 }
 

@@ -50,7 +50,8 @@ impl BoardCache {
 impl SharedBoard {
     async fn refresh(self, store: Store, organisation: OrganisationId) -> Result<(), StoreError> {
         // The timeout prevents refresh tasks from piling up while the database is unresponsive.
-        let reader = tokio::time::timeout(crate::limits::DASHBOARD_QUEUE_TIMEOUT, self.reader.lock()).await;
+        let reader =
+            tokio::time::timeout(crate::limits::DASHBOARD_QUEUE_TIMEOUT, self.reader.lock()).await;
         let mut reader = reader.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))?;
         if self.board.lock().await.is_stale() {
             let start = clock::monotonic();

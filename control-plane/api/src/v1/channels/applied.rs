@@ -31,7 +31,8 @@ impl ManagedResource for Channels {
         let name = to_slug(desired["name"].as_str().unwrap_or_default().to_owned());
 
         let Some(id) = existing_id else {
-            let created = insert(tx, api, organisation, body.parse_create(&returned::CHANNEL)?).await?;
+            let created =
+                insert(tx, api, organisation, body.parse_create(&returned::CHANNEL)?).await?;
             let changes = Diff::added(&created.channel);
             let id = created.channel.id;
             let kind = "channel";
@@ -59,8 +60,10 @@ impl ManagedResource for Channels {
             }
         }
 
-        let existing = super::references::lock_for_update(tx, organisation, id, Some(&name)).await?;
-        let (_, change) = JsonBody(desired.to_string().into()).parse_update(&returned::CHANNEL, id)?;
+        let existing =
+            super::references::lock_for_update(tx, organisation, id, Some(&name)).await?;
+        let (_, change) =
+            JsonBody(desired.to_string().into()).parse_update(&returned::CHANNEL, id)?;
         let (_, changes) = update_locked(tx, api, &caller, existing, change).await?;
         Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: false, changes })
     }

@@ -33,8 +33,10 @@ pub(super) async fn coverage(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let all_channels = channels::list_all(&mut tx, caller.organisation).await?;
-    let channel_failures: BTreeMap<ChannelId, String> =
-        all_channels.iter().filter_map(|channel| Some((channel.id, describe_channel_failure(channel, now)?))).collect();
+    let channel_failures: BTreeMap<ChannelId, String> = all_channels
+        .iter()
+        .filter_map(|channel| Some((channel.id, describe_channel_failure(channel, now)?)))
+        .collect();
 
     // If all channels work and there is a default channel, every monitor is covered, so skip
     // loading the monitors.
@@ -46,10 +48,13 @@ pub(super) async fn coverage(
     let mut uncovered = Vec::new();
     let mut causes = BTreeSet::new();
     for monitor in monitors::load_all_enabled(&mut tx, caller.organisation).await?.values() {
-        let channel_ids = recipients.resolve(&monitor.spec.notify, &simulated_outage(&monitor.spec));
+        let channel_ids =
+            recipients.resolve(&monitor.spec.notify, &simulated_outage(&monitor.spec));
         if channel_ids.iter().all(|id| channel_failures.contains_key(id)) {
             uncovered.push(monitor.spec.name.clone());
-            causes.extend(channel_ids.iter().filter_map(|id| channel_failures.get(id)).map(String::as_str));
+            causes.extend(
+                channel_ids.iter().filter_map(|id| channel_failures.get(id)).map(String::as_str),
+            );
         }
     }
 
@@ -64,7 +69,9 @@ fn describe_channel_failure(channel: &Channel, now: Timestamp) -> Option<String>
     let name = &channel.name;
     match (&channel.disabled_reason, channel.failing_since) {
         (Some(_), _) => Some(format!(" The channel {name} is disabled.")),
-        (None, Some(since)) if now - since > STALL_THRESHOLD => Some(format!(" The channel {name} fails.")),
+        (None, Some(since)) if now - since > STALL_THRESHOLD => {
+            Some(format!(" The channel {name} fails."))
+        }
         _ => None,
     }
 }

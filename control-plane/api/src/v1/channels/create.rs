@@ -1,6 +1,6 @@
 //! `POST /channels`.
 
-use super::{validate_name, map_name_conflict, validate_time_settings};
+use super::{map_name_conflict, validate_name, validate_time_settings};
 use crate::caller::Editor;
 use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::from_stored::FromStored;
@@ -84,7 +84,8 @@ pub(super) async fn insert(
     let id = hyperverge_control_base::clock::new_id();
     let is_signed = config.kind().info().is_signed;
     let (config, sealed_config) =
-        super::secrets::encrypt_config(tx, &api.shared.keys, (organisation, id), &config, None).await?;
+        super::secrets::encrypt_config(tx, &api.shared.keys, (organisation, id), &config, None)
+            .await?;
     let mut channel = Channel {
         organisation_id: organisation,
         id,
@@ -104,8 +105,9 @@ pub(super) async fn insert(
     };
 
     let keys = &api.shared.keys;
-    let secret = is_signed
-        .then(|| rotate_signing_keys(keys, &mut channel, None, &mut hyperverge_control_base::clock::rng()));
+    let secret = is_signed.then(|| {
+        rotate_signing_keys(keys, &mut channel, None, &mut hyperverge_control_base::clock::rng())
+    });
     let secret = secret.transpose().map_err(Problem::internal)?;
 
     channels::insert(tx, &channel).await.map_err(map_name_conflict)?;

@@ -36,7 +36,11 @@ pub(super) async fn delete(
 }
 
 /// Deletes a channel that the caller has already locked.
-pub(super) async fn delete_locked(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Result<(), Problem> {
+pub(super) async fn delete_locked(
+    tx: &mut Tx,
+    caller: &Caller,
+    channel: &Channel,
+) -> Result<(), Problem> {
     let organisation = caller.organisation;
     let id = channel.id;
     references::ensure_unreferenced(tx, channel).await?;

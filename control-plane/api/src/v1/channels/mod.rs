@@ -16,13 +16,13 @@ mod test;
 pub(super) use applied::Channels;
 
 use crate::from_stored::FromStored;
-use crate::precondition::{etag, etag_with_state, etag_with_source};
+use crate::precondition::{etag, etag_with_source, etag_with_state};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
-use hyperverge_control_core::notification::validate_time_zone;
 use hyperverge_control_core::notification::escalation::validate_reminder_interval;
+use hyperverge_control_core::notification::validate_time_zone;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::{StoreError, Tx, sources};
 use hyperverge_protocol::duration::Span;
@@ -101,7 +101,10 @@ fn validate_time_settings(
     remind_every: Option<Span>,
     time_zone: Option<&str>,
 ) -> impl Iterator<Item = FieldProblem> + use<> {
-    remind_every.and_then(validate_reminder_interval).into_iter().chain(time_zone.and_then(validate_time_zone))
+    remind_every
+        .and_then(validate_reminder_interval)
+        .into_iter()
+        .chain(time_zone.and_then(validate_time_zone))
 }
 
 /// Maps a unique constraint violation to an error on the `name` field.

@@ -1,6 +1,6 @@
 //! `PATCH /channels/{id}`.
 
-use super::{validate_name, map_name_conflict, references, validate_time_settings};
+use super::{map_name_conflict, references, validate_name, validate_time_settings};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::{Id, JsonBody, null_as_default};
@@ -125,7 +125,8 @@ pub(super) async fn update_locked(
 
     let id = channel.id.to_string();
     let name = channel.name.as_str();
-    let entry = AuditEvent { action: "changed", kind: "channel", id, name, changes: changes.clone() };
+    let entry =
+        AuditEvent { action: "changed", kind: "channel", id, name, changes: changes.clone() };
     audit::record(tx, caller, entry).await?;
     Ok((channel, changes.into()))
 }
@@ -149,8 +150,9 @@ async fn apply_change(
     if let Some(config) = change.config {
         // Ignore decryption errors, so that an unreadable configuration can still be replaced.
         let stored = decrypt_config(keys, &channel).ok();
-        let config = ChannelConfig::parse(channel.kind(), config)
-            .and_then(|config| restore_channel_secrets(config, stored.as_ref()).map_err(|error| vec![error]));
+        let config = ChannelConfig::parse(channel.kind(), config).and_then(|config| {
+            restore_channel_secrets(config, stored.as_ref()).map_err(|error| vec![error])
+        });
         match config {
             // Don't re-encrypt an unchanged configuration, because the new ciphertext would look
             // like a change.

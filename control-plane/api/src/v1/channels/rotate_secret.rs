@@ -52,7 +52,8 @@ pub(super) async fn rotate_secret(
     }
 
     let now = tx.now().await?;
-    let old_secret_expiry = grace_period_ms.filter(|ms| *ms > TimeDelta::ZERO).map(|ms| now.saturating_add(ms));
+    let old_secret_expiry =
+        grace_period_ms.filter(|ms| *ms > TimeDelta::ZERO).map(|ms| now.saturating_add(ms));
     let secret = rotate_signing_keys(
         &api.shared.keys,
         &mut channel,
@@ -64,7 +65,8 @@ pub(super) async fn rotate_secret(
     let previous_revision = channel.revision;
     channel.revision += 1;
     channels::update(&mut tx, &channel, previous_revision).await?;
-    audit::record_action(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name)).await?;
+    audit::record_action(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name))
+        .await?;
     tx.commit().await?;
     Ok(Json(types::NewSecret { secret: secret.reveal() }))
 }

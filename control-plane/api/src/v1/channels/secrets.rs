@@ -4,7 +4,9 @@ use crate::Problem;
 use crate::v1::secrets::{ResolvedSecrets, load_referenced_secrets};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
-use hyperverge_control_core::notification::{ChannelConfig, channel_secret_names, resolve_channel_secrets};
+use hyperverge_control_core::notification::{
+    ChannelConfig, channel_secret_names, resolve_channel_secrets,
+};
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::channel_secrets::encrypt_resolved_config;
 use hyperverge_control_store::named_secrets::uses;
@@ -19,8 +21,14 @@ pub(super) async fn encrypt_config(
     stored: Option<&ChannelConfig>,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), Problem> {
     let previous_secrets = stored.map(|stored| (id, channel_secret_names(stored)));
-    let ResolvedSecrets { ids, secrets, problems } =
-        load_referenced_secrets(tx, keys, organisation, &channel_secret_names(config), previous_secrets).await?;
+    let ResolvedSecrets { ids, secrets, problems } = load_referenced_secrets(
+        tx,
+        keys,
+        organisation,
+        &channel_secret_names(config),
+        previous_secrets,
+    )
+    .await?;
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }

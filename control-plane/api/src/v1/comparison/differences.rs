@@ -2,7 +2,9 @@
 
 use crate::caller::Viewer;
 use crate::input::Params;
-use crate::limits::{MAX_DIFFERING_MONITORS, MAX_MONITORS_PER_DIFFERENCE, DIFFERENCE_CACHE_THRESHOLD};
+use crate::limits::{
+    DIFFERENCE_CACHE_THRESHOLD, MAX_DIFFERING_MONITORS, MAX_MONITORS_PER_DIFFERENCE,
+};
 use crate::page::{Page, PageQuery, Paged};
 use crate::v1::monitors::filter::parse_label_filters;
 use crate::v1::named;
@@ -53,11 +55,14 @@ pub(super) async fn list(
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let skipped = page.cursor_number()?;
     let rows = page.fetch_limit()? as usize;
-    let label_filter = query.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
+    let label_filter =
+        query.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
 
     let mut tx = api.shared.store.read().await?;
-    let region = named::resolve_region(&mut tx, caller.organisation, query.region.as_deref()).await?;
-    let monitor_filter = named::resolve_monitor_id(&mut tx, caller.organisation, query.monitor.as_deref()).await?;
+    let region =
+        named::resolve_region(&mut tx, caller.organisation, query.region.as_deref()).await?;
+    let monitor_filter =
+        named::resolve_monitor_id(&mut tx, caller.organisation, query.monitor.as_deref()).await?;
     drop(tx);
 
     let matches_region = |id: RegionId| region.as_ref().is_none_or(|region| region.id == id);
@@ -67,10 +72,13 @@ pub(super) async fn list(
             && has_labels(&monitor.labels, &label_filter)
             && monitor.regions.iter().any(|region| matches_region(region.id))
     }));
-    matches.retain(|difference| difference.representative.region.is_none_or(|region| matches_region(region.id)));
+    matches.retain(|difference| {
+        difference.representative.region.is_none_or(|region| matches_region(region.id))
+    });
 
     let numbered = (1..).zip(matches).filter(|(number, _)| *number > skipped).take(rows).collect();
-    Ok(Paged::new(numbered, &page, |(number, _)| number.to_string())?.map(|(_, difference)| to_response(difference)))
+    Ok(Paged::new(numbered, &page, |(number, _)| number.to_string())?
+        .map(|(_, difference)| to_response(difference)))
 }
 
 fn to_response(difference: Difference<'_>) -> types::RegionDifference {
@@ -121,8 +129,14 @@ impl DifferenceCache {
         let now = tx.now().await?;
         if entry.monitors.len() <= DIFFERENCE_CACHE_THRESHOLD || !entry.validity.contains(&now) {
             let started_at = hyperverge_control_base::clock::wall();
-            let ids = region_comparison::find_divergent_monitors(&mut tx, organisation, MAX_DIFFERING_MONITORS).await?;
-            entry.monitors = region_comparison::load_monitors(&mut tx, organisation, &ids, now).await?.into();
+            let ids = region_comparison::find_divergent_monitors(
+                &mut tx,
+                organisation,
+                MAX_DIFFERING_MONITORS,
+            )
+            .await?;
+            entry.monitors =
+                region_comparison::load_monitors(&mut tx, organisation, &ids, now).await?.into();
             entry.validity = now..now + 10 * (hyperverge_control_base::clock::wall() - started_at);
         }
         Ok(entry.monitors.clone())

@@ -68,7 +68,8 @@ pub(super) async fn compare(
     let now = tx.now().await?;
 
     // Reuse the first page's timestamp on later pages, to keep the sort order stable.
-    let (as_of, after) = page.decode_cursor()?.map_or(Ok((now, String::new())), |key| parse_cursor(&key, now))?;
+    let (as_of, after) =
+        page.decode_cursor()?.map_or(Ok((now, String::new())), |key| parse_cursor(&key, now))?;
     let to = query.to.map_or(as_of, |to| Timestamp::from(to).min(as_of));
     let range = query.from.map_or(to - DAY, Timestamp::from).max(Timestamp::UNIX_EPOCH)..to;
     if range.is_empty() {
@@ -77,11 +78,12 @@ pub(super) async fn compare(
 
     let matches = query.find_monitors(&mut tx, organisation).await?;
     let ranks = if matches.len() > 1 || !after.is_empty() {
-region_comparison::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?
-} else {
-Default::default()
-};
-    let with_sort_key = |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&HEALTHY_RANK)), id);
+        region_comparison::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?
+    } else {
+        Default::default()
+    };
+    let with_sort_key =
+        |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&HEALTHY_RANK)), id);
     let mut remaining: Vec<(String, MonitorId)> =
         matches.into_iter().map(with_sort_key).filter(|(key, _)| *key > after).collect();
     remaining.sort_unstable();
@@ -98,8 +100,12 @@ Default::default()
         consumed += 1;
     }
 
-    let next_cursor = (consumed < remaining.len()).then(|| format!("{as_of} {}", remaining[consumed - 1].0));
-    Ok(Paged::with_next_key(stats::load(&mut tx, organisation, &page_monitors, &range, now).await?, next_cursor))
+    let next_cursor =
+        (consumed < remaining.len()).then(|| format!("{as_of} {}", remaining[consumed - 1].0));
+    Ok(Paged::with_next_key(
+        stats::load(&mut tx, organisation, &page_monitors, &range, now).await?,
+        next_cursor,
+    ))
 }
 
 fn parse_cursor(key: &str, now: Timestamp) -> Result<(Timestamp, String), Problem> {
@@ -109,7 +115,8 @@ fn parse_cursor(key: &str, now: Timestamp) -> Result<(Timestamp, String), Proble
             after.to_owned(),
         ))
     };
-    let invalid_cursor = || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
+    let invalid_cursor =
+        || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
     key.split_once(' ').and_then(parse).ok_or_else(invalid_cursor)
 }
 
@@ -127,7 +134,8 @@ impl ComparisonQuery {
             ..Filter::default()
         };
 
-        let requested_id = named::resolve_monitor_id(tx, organisation, self.monitor.as_deref()).await?;
+        let requested_id =
+            named::resolve_monitor_id(tx, organisation, self.monitor.as_deref()).await?;
         if let Some(id) = requested_id
             && filter.is_empty()
         {
@@ -135,7 +143,8 @@ impl ComparisonQuery {
             return Ok(monitor.map(|monitor| (id, monitor.spec.name)).into_iter().collect());
         }
 
-        let mut matches = monitor_search::list_names(tx, organisation, &filter, "", usize::MAX).await?;
+        let mut matches =
+            monitor_search::list_names(tx, organisation, &filter, "", usize::MAX).await?;
         matches.retain(|(id, _)| requested_id.is_none_or(|requested_id| requested_id == *id));
         Ok(matches)
     }

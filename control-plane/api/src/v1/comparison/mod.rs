@@ -1,8 +1,8 @@
 //! Endpoints for comparing regions, covering both historical statistics and current differences.
 
 mod differences;
-mod stats;
 mod list;
+mod stats;
 
 pub(crate) use differences::DifferenceCache;
 

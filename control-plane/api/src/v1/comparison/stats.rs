@@ -39,7 +39,8 @@ pub(super) async fn load(
     let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.monitor_id).collect();
     let baselines = baselines::load_for_monitors(tx, organisation, ids.clone()).await?;
     let latest_results = results::load_current(tx, organisation, ids.clone()).await?;
-    let slowdowns = slowdowns::list_overlapping(tx, organisation, ids, range, MAX_LISTED_SLOWDOWNS).await?;
+    let slowdowns =
+        slowdowns::list_overlapping(tx, organisation, ids, range, MAX_LISTED_SLOWDOWNS).await?;
 
     let mut items = Vec::new();
     for monitor in monitors {
@@ -60,7 +61,8 @@ pub(super) async fn load(
         }
 
         data_by_region.retain(|_, data| data.state.is_some() || data.totals.checks > 0);
-        let regions = data_by_region.into_iter().map(|(region, data)| region_stats(region, data)).collect();
+        let regions =
+            data_by_region.into_iter().map(|(region, data)| region_stats(region, data)).collect();
         items.push(types::MonitorComparison {
             monitor_id: monitor_id.as_uuid(),
             monitor: monitor.spec.name.clone(),
@@ -74,8 +76,10 @@ fn region_stats(region: String, data: RegionData<'_>) -> types::RegionStats {
     let RegionData { state, totals, baseline: band, slowdowns, latest_result } = data;
     let checks = u64::from(totals.checks);
     let failed = u64::from(totals.failed);
-    let median_ratio =
-        totals.p50.zip(band).map(|(p50, baseline)| p50.as_micros() as f64 / baseline.median.max(1) as f64);
+    let median_ratio = totals
+        .p50
+        .zip(band)
+        .map(|(p50, baseline)| p50.as_micros() as f64 / baseline.median.max(1) as f64);
     let latency_ratio = slowdowns
         .iter()
         .map(|slowdown| slowdown.factor)
@@ -89,7 +93,9 @@ fn region_stats(region: String, data: RegionData<'_>) -> types::RegionStats {
         checks,
         failed,
         // Round down, so that availability is never shown as 100% when a check has failed.
-        availability: ((checks - failed) * 1_000_000).checked_div(checks).map(|ppm| ppm as f64 / 1e6),
+        availability: ((checks - failed) * 1_000_000)
+            .checked_div(checks)
+            .map(|ppm| ppm as f64 / 1e6),
         p50: totals.p50.map(micros_to_millis),
         p95: totals.p95.map(micros_to_millis),
         p99: totals.p99.map(micros_to_millis),
@@ -98,7 +104,12 @@ fn region_stats(region: String, data: RegionData<'_>) -> types::RegionStats {
             usual: micros_to_millis(Micros::from_micros(baseline.median)),
             limit: micros_to_millis(Micros::from_micros(baseline.limit)),
             phases: phases_from_micros(std::array::from_fn(|index| {
-                baseline.phases.get(index).copied().filter(|micros| *micros > 0).map(Micros::from_micros)
+                baseline
+                    .phases
+                    .get(index)
+                    .copied()
+                    .filter(|micros| *micros > 0)
+                    .map(Micros::from_micros)
             })),
         }),
         change: latency_ratio.map(|ratio| (ratio * 100.0).round() / 100.0),
@@ -131,7 +142,8 @@ fn extract_certificate(check: &CurrentResult) -> Option<types::SeenCertificate> 
 }
 
 fn phases_from_micros(micros: [Option<Micros>; 5]) -> types::Phases {
-    let [resolve, connect, tls, processing, transfer] = micros.map(|duration| duration.map(micros_to_millis));
+    let [resolve, connect, tls, processing, transfer] =
+        micros.map(|duration| duration.map(micros_to_millis));
     types::Phases { resolve, connect, tls, processing, transfer }
 }
 

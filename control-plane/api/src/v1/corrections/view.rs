@@ -38,20 +38,29 @@ impl CrudResource for Correction {
         } else {
             end
         };
-        let known_monitors = uptime_history::load_known_monitors(ctx.tx, ctx.caller.organisation, period.start).await?;
-        let members = Selection { monitors: &monitors, labels: &labels }.select(&known_monitors, &period);
+        let known_monitors =
+            uptime_history::load_known_monitors(ctx.tx, ctx.caller.organisation, period.start)
+                .await?;
+        let members =
+            Selection { monitors: &monitors, labels: &labels }.select(&known_monitors, &period);
 
         // A monitor created after the period had no labels during it, so it can only be selected by
         // name. A deleted monitor that had the same name during the period takes precedence.
         let (existing, mut created_later): (Vec<_>, Vec<_>) =
             members.into_iter().partition(|member| member.monitor.existed_before(period.end));
         created_later.retain(|member| {
-            labels.is_empty() && existing.iter().all(|old| old.monitor.name() != member.monitor.name())
+            labels.is_empty()
+                && existing.iter().all(|old| old.monitor.name() != member.monitor.name())
         });
 
-        let ids = Vec::from_iter(existing.iter().chain(&created_later).map(|member| member.monitor.id));
-        let correction =
-            ManualCorrection { id: hyperverge_control_base::clock::new_id(), kind, time: period, reason };
+        let ids =
+            Vec::from_iter(existing.iter().chain(&created_later).map(|member| member.monitor.id));
+        let correction = ManualCorrection {
+            id: hyperverge_control_base::clock::new_id(),
+            kind,
+            time: period,
+            reason,
+        };
         manual_corrections::attach(ctx.tx, ctx.caller.organisation, &correction, &ids).await?;
         let monitor_count = ids.len() as i64;
         let created_by = ctx.caller.user;
@@ -67,11 +76,15 @@ impl CrudResource for Correction {
         match never {}
     }
 
-    async fn validate(ctx: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
+    async fn validate(
+        ctx: &mut Context<'_>,
+        row: &Self::Row,
+    ) -> Result<Vec<FieldProblem>, StoreError> {
         let ManualCorrection { time, reason, .. } = &row.correction;
         let mut problems =
             Selection { monitors: &row.monitors, labels: &row.labels }.validate_non_empty();
-        problems.extend(validate_monitor_names(ctx.tx, ctx.caller.organisation, &row.monitors).await?);
+        problems
+            .extend(validate_monitor_names(ctx.tx, ctx.caller.organisation, &row.monitors).await?);
 
         if time.start < ctx.now - MAX_UPTIME_DAYS * DAY {
             problems.push(FieldProblem::new(

@@ -22,7 +22,9 @@ pub(super) async fn list(
 ) -> Result<Paged<types::DeadLetter>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let after = query.cursor_id()?;
-    let rows = deliveries::list_dead_letters(&mut tx, caller.organisation, after, query.fetch_limit()?).await?;
+    let rows =
+        deliveries::list_dead_letters(&mut tx, caller.organisation, after, query.fetch_limit()?)
+            .await?;
 
     let mut channels: BTreeMap<ChannelId, Channel> = BTreeMap::new();
     for row in &rows {

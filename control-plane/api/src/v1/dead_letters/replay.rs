@@ -22,10 +22,12 @@ pub(super) async fn replay(
 ) -> Result<Json<types::DeadLetter>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    let dead_letter = deliveries::get_dead_letter(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
+    let dead_letter =
+        deliveries::get_dead_letter(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     let channel = load_channel(&mut tx, &dead_letter).await?.ok_or_else(not_found)?;
     if let Some(reason) = &channel.disabled_reason {
-        let detail = format!("the channel {} is disabled ({reason}); enable it first", channel.name);
+        let detail =
+            format!("the channel {} is disabled ({reason}); enable it first", channel.name);
         return Err(Problem::conflict(detail));
     }
 

@@ -26,7 +26,8 @@ pub(super) async fn replay_all(
     let channel = match &name {
         None => None,
         Some(name) => {
-            let unknown_channel = || Problem::invalid(vec![FieldProblem::new("channel", "is not known")]);
+            let unknown_channel =
+                || Problem::invalid(vec![FieldProblem::new("channel", "is not known")]);
             let channel = channels::find_by_name(&mut tx, organisation, name.trim()).await?;
             Some(channel.ok_or_else(unknown_channel)?.id)
         }
@@ -36,8 +37,9 @@ pub(super) async fn replay_all(
         ..to.map_or(Timestamp::MAX, Timestamp::from);
     let replayed = deliveries::replay_all(&mut tx, organisation, channel, time_range, now).await?;
     let all_channels = channels::list_all(&mut tx, organisation).await?.into_iter();
-    let disabled = all_channels
-        .filter(|candidate| candidate.disabled_reason.is_some() && channel.is_none_or(|channel| channel == candidate.id));
+    let disabled = all_channels.filter(|candidate| {
+        candidate.disabled_reason.is_some() && channel.is_none_or(|channel| channel == candidate.id)
+    });
     let disabled_channels = disabled.map(|channel| channel.name).collect();
 
     let changes = Diff::added(&Field::Replayed(replayed));

@@ -46,7 +46,9 @@ pub(super) async fn create(
     let tx = &mut create.tx;
     let now = create.now;
     VerifiedAdmin::lock(tx, &caller).await?;
-    if tokens::count_usable(tx, caller.organisation, now).await? >= limits::MAX_ACTIVE_ENROLLMENT_TOKENS {
+    if tokens::count_usable(tx, caller.organisation, now).await?
+        >= limits::MAX_ACTIVE_ENROLLMENT_TOKENS
+    {
         return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));
     }
 
@@ -63,7 +65,8 @@ pub(super) async fn create(
     };
 
     let mut created = issue(tx, &api.shared.keys, options, now).await?;
-    (created.install_line, created.install_note) = (installer.install_command(&created.token), installer.warning());
+    (created.install_line, created.install_note) =
+        (installer.install_command(&created.token), installer.warning());
     create.finish(&api, &created).await
 }
 
@@ -103,9 +106,14 @@ async fn get_or_create_region(
     if regions::count(tx, organisation).await? >= limits::MAX_REGIONS_PER_ORGANISATION {
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }
-    let region =
-        regions::get_or_insert(tx, organisation, hyperverge_control_base::clock::new_id(), name, now)
-            .await?;
+    let region = regions::get_or_insert(
+        tx,
+        organisation,
+        hyperverge_control_base::clock::new_id(),
+        name,
+        now,
+    )
+    .await?;
     let region = region.ok_or_else(|| Problem::not_found("region"))?;
     if request.private == Some(true) {
         regions::set_private(tx, organisation, region.id, true, now).await?;

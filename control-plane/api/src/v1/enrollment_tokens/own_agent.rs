@@ -16,7 +16,8 @@ pub async fn issue_local_agent_token(shared: &Shared) -> Result<Option<String>, 
 
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let region = regions::get_or_insert(&mut tx, organisation, clock::new_id(), LOCAL_REGION, now).await?;
+    let region =
+        regions::get_or_insert(&mut tx, organisation, clock::new_id(), LOCAL_REGION, now).await?;
     let Some(region) = region else { return Ok(None) };
 
     // Connect over loopback, because the public address may not be reachable from this host.

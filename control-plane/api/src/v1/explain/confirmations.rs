@@ -5,7 +5,7 @@ use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, describe_skip_reason};
-use hyperverge_control_store::confirmations::{ConfirmationRound, SkippedRound, RegionOrder};
+use hyperverge_control_store::confirmations::{ConfirmationRound, RegionOrder, SkippedRound};
 
 impl FromStored<ConfirmationRound> for types::ConfirmationRound {
     fn from_stored(round: ConfirmationRound) -> Self {
@@ -39,6 +39,11 @@ impl FromStored<RegionOrder> for types::RegionConfirmation {
 impl FromStored<SkippedRound> for types::SkippedConfirmation {
     fn from_stored(skipped: SkippedRound) -> Self {
         let explanation = describe_skip_reason(&skipped.reason);
-        Self { at: ApiTimestamp::from(skipped.skipped_at), region: skipped.region, reason: skipped.reason, why: explanation }
+        Self {
+            at: ApiTimestamp::from(skipped.skipped_at),
+            region: skipped.region,
+            reason: skipped.reason,
+            why: explanation,
+        }
     }
 }

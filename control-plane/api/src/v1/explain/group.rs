@@ -24,7 +24,9 @@ pub(super) async fn load_group_at(
     let led_group = groups::find_by_lead(tx, organisation, incident.id).await?;
     let led_group = led_group.filter(|led_group| led_group.opened_at <= at);
     let (group, role, joined_at) = match (led_group, last_join) {
-        (Some(group), last_join) if last_join.as_ref().is_none_or(|join| join.joined_at <= group.opened_at) => {
+        (Some(group), last_join)
+            if last_join.as_ref().is_none_or(|join| join.joined_at <= group.opened_at) =>
+        {
             let since = group.opened_at;
             (group, Role::Lead, since)
         }
@@ -40,10 +42,14 @@ pub(super) async fn load_group_at(
 
     let id = group.id;
     let lead_id = group.lead_incident_id;
-    let size = groups::load_sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
-    let members = incidents::list_earliest_in_groups(tx, organisation, vec![id], MAX_GROUP_MEMBERS_IN_LIST).await?;
+    let size =
+        groups::load_sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
+    let members =
+        incidents::list_earliest_in_groups(tx, organisation, vec![id], MAX_GROUP_MEMBERS_IN_LIST)
+            .await?;
     let name = history::subject_name(tx, organisation, lead_id).await?.unwrap_or_default();
-    let paged = group.paged && alerts::find_undelivered(tx, organisation, vec![lead_id]).await?.is_empty();
+    let paged =
+        group.paged && alerts::find_undelivered(tx, organisation, vec![lead_id]).await?.is_empty();
 
     Ok(Some(types::ExplainedGroup {
         id: id.as_uuid(),

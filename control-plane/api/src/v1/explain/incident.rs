@@ -13,7 +13,8 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, RegionState};
 use hyperverge_control_core::explain::{
-    HeadlineInput, NoticeStatus, StoredDecision, stored_planner_input, replay_decision, incident_headline,
+    HeadlineInput, NoticeStatus, StoredDecision, incident_headline, replay_decision,
+    stored_planner_input,
 };
 use hyperverge_control_core::ids::{ChannelId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::EventKind;
@@ -59,7 +60,8 @@ pub(super) async fn explain(
     let intents = history::load_intents(&mut tx, organisation, id).await?;
     let resolved_at = incident.resolved_at;
     let deliveries =
-        history::incident_deliveries(&mut tx, organisation, id, resolved_at, Timestamp::MAX).await?;
+        history::incident_deliveries(&mut tx, organisation, id, resolved_at, Timestamp::MAX)
+            .await?;
     let channels = load_delivery_channels(&mut tx, organisation, &deliveries).await?;
     let group = load_group_at(&mut tx, organisation, &incident, Timestamp::MAX).await?;
     let checks = load_checks(&mut tx, organisation, &incident, &events).await?;
@@ -69,7 +71,8 @@ pub(super) async fn explain(
     let retention_notice = resolved_at
         .filter(|_| deliveries.is_empty())
         .and_then(|at| super::notifications::retention_summary(&api, at, now));
-    let incident_response = build_incident_response(&mut tx, organisation, incident.clone()).await?;
+    let incident_response =
+        build_incident_response(&mut tx, organisation, incident.clone()).await?;
     drop(tx);
 
     Ok(Json(types::IncidentExplanation {
@@ -83,7 +86,10 @@ pub(super) async fn explain(
         not_asked: confirmation.skipped.into_iter().map(FromStored::from_stored).collect(),
         intents: intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
         group,
-        deliveries: deliveries.into_iter().map(|delivery| views::delivery_response(delivery, &channels)).collect(),
+        deliveries: deliveries
+            .into_iter()
+            .map(|delivery| views::delivery_response(delivery, &channels))
+            .collect(),
         incident: incident_response,
     }))
 }
@@ -133,7 +139,8 @@ pub(super) async fn load_delivery_channels(
     organisation: OrganisationId,
     deliveries: &[IncidentDelivery],
 ) -> Result<Vec<Channel>, StoreError> {
-    let ids: BTreeSet<ChannelId> = deliveries.iter().map(|entry| entry.delivery.channel_id).collect();
+    let ids: BTreeSet<ChannelId> =
+        deliveries.iter().map(|entry| entry.delivery.channel_id).collect();
     let mut loaded = Vec::new();
     for id in ids {
         loaded.extend(channels::get(tx, organisation, id).await?);
@@ -153,7 +160,9 @@ async fn load_events(
     organisation: OrganisationId,
     incident: IncidentId,
 ) -> Result<Vec<Event>, StoreError> {
-    let recent = incidents::latest_events(tx, organisation, incident, Timestamp::MAX, MAX_RECENT_EVENTS).await?;
+    let recent =
+        incidents::latest_events(tx, organisation, incident, Timestamp::MAX, MAX_RECENT_EVENTS)
+            .await?;
     let mut events = match recent.first() {
         Some(event) if event.number > 1 => {
             incidents::timeline(tx, organisation, incident, 0, 1).await?
@@ -171,10 +180,19 @@ async fn load_confirmations(
     organisation: OrganisationId,
     incident: &Incident,
 ) -> Result<ConfirmationHistory, StoreError> {
-    let Some(monitor_id) = subject_monitor_id(incident) else { return Ok(ConfirmationHistory::default()) };
+    let Some(monitor_id) = subject_monitor_id(incident) else {
+        return Ok(ConfirmationHistory::default());
+    };
     let from = incident.started_at.min(incident.opened_at).saturating_sub(MAX_CLOCK_SKEW);
     let until = incident.resolved_at.unwrap_or(Timestamp::MAX);
-    confirmations::load_history(tx, organisation, monitor_id, (from, until), MAX_CONFIRMATION_ROUNDS).await
+    confirmations::load_history(
+        tx,
+        organisation,
+        monitor_id,
+        (from, until),
+        MAX_CONFIRMATION_ROUNDS,
+    )
+    .await
 }
 
 /// Describes the parts of the explanation that were truncated to stay within size limits.
@@ -190,11 +208,15 @@ fn truncation_notes(
         let id = incident.id;
         notes.push(format!("decisions 2 to {last}: see GET /api/v1/incidents/{id}/timeline"));
     }
-    if incident_deliveries.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {
+    if incident_deliveries.len()
+        >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX)
+    {
         notes.push(format!("deliveries after the first {}", deliveries::MAX_INCIDENT_DELIVERIES));
     }
     if confirmation.has_more {
-        notes.push(format!("confirmation checks before the newest {MAX_CONFIRMATION_ROUNDS} rounds"));
+        notes.push(format!(
+            "confirmation checks before the newest {MAX_CONFIRMATION_ROUNDS} rounds"
+        ));
     }
     notes
 }
@@ -208,7 +230,8 @@ async fn load_checks(
     events: &[Event],
 ) -> Result<Vec<Check>, StoreError> {
     let Some(monitor_id) = subject_monitor_id(incident) else { return Ok(Vec::new()) };
-    let revisions = history::load_revisions(tx, organisation_id, monitor_id, incident.opened_at).await?;
+    let revisions =
+        history::load_revisions(tx, organisation_id, monitor_id, incident.opened_at).await?;
     let interval = revisions.last().map_or(0, |revision| revision.spec.interval.as_millis());
     let lookback = i64::try_from(interval).unwrap_or(i64::MAX).saturating_mul(3);
 
@@ -221,10 +244,12 @@ async fn load_checks(
             .min(incident.opened_at)
             .saturating_sub(TimeDelta::from_millis(lookback));
         let span = MonitorSpan { organisation_id, monitor_id, from, until };
-        let mut region_checks = history::load_checks(tx, span, &region, MAX_CHECKS_AT_START).await?;
+        let mut region_checks =
+            history::load_checks(tx, span, &region, MAX_CHECKS_AT_START).await?;
         if let Some(until) = incident.resolved_at {
             let span = MonitorSpan { until, ..span };
-            region_checks.extend(history::load_checks(tx, span, &region, MAX_CHECKS_AT_RESOLUTION).await?);
+            region_checks
+                .extend(history::load_checks(tx, span, &region, MAX_CHECKS_AT_RESOLUTION).await?);
         }
 
         region_checks.sort_by_key(|check| (check.started, check.slot, check.confirmation_index));
@@ -237,11 +262,14 @@ async fn load_checks(
 /// Returns the names of the regions that were down or degraded in any of `events`.
 fn affected_regions(events: &[Event]) -> BTreeSet<String> {
     let votes = events.iter().filter_map(event_evaluation);
-    votes.flat_map(|vote| failing_region_names(&vote).map(str::to_owned).collect::<Vec<_>>()).collect()
+    votes
+        .flat_map(|vote| failing_region_names(&vote).map(str::to_owned).collect::<Vec<_>>())
+        .collect()
 }
 
 fn is_region_failing(event: &Event, region: &str) -> bool {
-    event_evaluation(event).is_some_and(|vote| failing_region_names(&vote).any(|name| name == region))
+    event_evaluation(event)
+        .is_some_and(|vote| failing_region_names(&vote).any(|name| name == region))
 }
 
 fn failing_region_names(vote: &Evaluation) -> impl Iterator<Item = &str> {
@@ -273,10 +301,12 @@ fn build_summary(
         })
         .collect();
 
-    let worst_evaluation = events.iter().filter_map(event_evaluation).max_by_key(|vote| (vote.down, vote.degraded));
+    let worst_evaluation =
+        events.iter().filter_map(event_evaluation).max_by_key(|vote| (vote.down, vote.degraded));
     let failure_intents: Vec<&StoredIntent> =
         intents.iter().filter(|intent| intent.kind != "resolved").collect();
-    let outage_intents: Vec<&StoredIntent> = failure_intents.iter().copied().filter(|intent| !intent.quiet).collect();
+    let outage_intents: Vec<&StoredIntent> =
+        failure_intents.iter().copied().filter(|intent| !intent.quiet).collect();
 
     // Once a notification has been sent, ignore pending low-priority ones. Only a pending outage
     // notification is worth reporting.

@@ -36,7 +36,11 @@ const MAX_CONFIRMATION_ROUNDS: i64 = 20;
 /// How far before the requested time to search for confirmation rounds.
 const CONFIRMATION_LOOKBACK: TimeDelta = TimeDelta::from_mins(10);
 /// Limits on the history loaded to reconstruct the monitor's state.
-const HISTORY_LIMITS: LoadOptions = LoadOptions { max_results: MAX_EXPLAIN_RESULTS, max_missed_ranges: MAX_EXPLAIN_MISSED_RANGES, include_messages: true };
+const HISTORY_LIMITS: LoadOptions = LoadOptions {
+    max_results: MAX_EXPLAIN_RESULTS,
+    max_missed_ranges: MAX_EXPLAIN_MISSED_RANGES,
+    include_messages: true,
+};
 
 /// Query parameters for explaining a monitor's state.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -83,8 +87,14 @@ pub(super) async fn explain(
 
     let checks = load_checks(&mut tx, span, replay.regions()).await?;
     let confirmation_range = (at.saturating_sub(CONFIRMATION_LOOKBACK), at);
-    let confirmation =
-        confirmations::load_history(&mut tx, organisation_id, monitor_id, confirmation_range, MAX_CONFIRMATION_ROUNDS).await?;
+    let confirmation = confirmations::load_history(
+        &mut tx,
+        organisation_id,
+        monitor_id,
+        confirmation_range,
+        MAX_CONFIRMATION_ROUNDS,
+    )
+    .await?;
     let incident = match snapshot.incident.clone() {
         Some(incident) => Some(build_incident_response(&mut tx, organisation_id, incident).await?),
         None => None,
@@ -94,14 +104,18 @@ pub(super) async fn explain(
     drop(tx);
 
     let retention_notice = super::notifications::retention_summary(&api, at, now);
-    let caveats = describe_missing_data(&load_stats, (results_unavailable && !is_heartbeat).then_some(retention_days));
+    let caveats = describe_missing_data(
+        &load_stats,
+        (results_unavailable && !is_heartbeat).then_some(retention_days),
+    );
     let rebuilt_from = match rebuilt {
         Some(_) if stored.is_none() => describe_replay_inputs(&history, &load_stats, span),
         _ => Vec::new(),
     };
 
     Ok(Json(types::MomentExplanation {
-        summary: retention_notice.unwrap_or_else(|| build_summary(&history, &replay, evaluation, &snapshot, at)),
+        summary: retention_notice
+            .unwrap_or_else(|| build_summary(&history, &replay, evaluation, &snapshot, at)),
         at: ApiTimestamp::from(at),
         source: match (stored, results_unavailable) {
             (Some(_), _) => ExplanationSource::Stored.into(),
@@ -119,7 +133,11 @@ pub(super) async fn explain(
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
         bursts: confirmation.rounds.into_iter().map(FromStored::from_stored).collect(),
         not_asked: confirmation.skipped.into_iter().map(FromStored::from_stored).collect(),
-        intents: snapshot.intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
+        intents: snapshot
+            .intents
+            .into_iter()
+            .map(types::PlannedNotification::from_stored)
+            .collect(),
         deliveries: snapshot
             .deliveries
             .into_iter()
@@ -132,7 +150,8 @@ pub(super) async fn explain(
 
 fn parse_requested_time(text: Option<&str>, now: Timestamp) -> Result<Timestamp, Problem> {
     let Some(text) = text else { return Ok(now) };
-    let at = timestamp::parse(text).ok_or_else(|| Problem::invalid_field("at", timestamp::INVALID_TIMESTAMP_MESSAGE))?;
+    let at = timestamp::parse(text)
+        .ok_or_else(|| Problem::invalid_field("at", timestamp::INVALID_TIMESTAMP_MESSAGE))?;
     if at > now.as_millis() {
         Err(Problem::invalid_field("at", "must not be in the future"))
     } else {
@@ -147,7 +166,8 @@ async fn load_checks(
 ) -> Result<Vec<Check>, StoreError> {
     let mut all_checks = Vec::new();
     for region in regions {
-        let mut region_checks = history::load_checks(tx, span, &region.region, MAX_CHECKS_PER_REGION).await?;
+        let mut region_checks =
+            history::load_checks(tx, span, &region.region, MAX_CHECKS_PER_REGION).await?;
         region_checks.reverse();
         all_checks.extend(region_checks);
     }
@@ -194,7 +214,13 @@ fn build_summary(
     let name = revision.map_or("the monitor", |revision| &revision.spec.name);
     let spec = replay.spec();
     let regions = replay.regions();
-    explain_notification_state(&MonitorAtTime { name, spec, evaluation, regions, notification_state: snapshot.notification_state() })
+    explain_notification_state(&MonitorAtTime {
+        name,
+        spec,
+        evaluation,
+        regions,
+        notification_state: snapshot.notification_state(),
+    })
 }
 
 fn monitor_at(id: MonitorId, history: &History, at: Timestamp) -> types::MomentMonitor {
@@ -214,7 +240,8 @@ fn region_states(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
     let regions = replay.regions().iter().zip(replay.agent_ids());
     regions
         .map(|(region, agent_id)| {
-            let complete_through = region.assignment.as_ref().and_then(|assignment| assignment.complete_through);
+            let complete_through =
+                region.assignment.as_ref().and_then(|assignment| assignment.complete_through);
             let row = region.row.as_ref();
             types::MomentRegion {
                 region: region.region.clone(),
@@ -228,7 +255,11 @@ fn region_states(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
         .collect()
 }
 
-fn describe_replay_inputs(history: &History, load_stats: &InputStats, span: MonitorSpan) -> Vec<String> {
+fn describe_replay_inputs(
+    history: &History,
+    load_stats: &InputStats,
+    span: MonitorSpan,
+) -> Vec<String> {
     let mut descriptions = vec![format!(
         "{} checks and {} ranges of missed checks since {}, as far as they had arrived by then",
         load_stats.results,

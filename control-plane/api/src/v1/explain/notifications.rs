@@ -57,7 +57,10 @@ impl IncidentSnapshot {
 }
 
 /// Loads the state of the incident that was open at the end of `span`.
-pub(super) async fn load_snapshot(tx: &mut Tx, span: MonitorSpan) -> Result<IncidentSnapshot, Problem> {
+pub(super) async fn load_snapshot(
+    tx: &mut Tx,
+    span: MonitorSpan,
+) -> Result<IncidentSnapshot, Problem> {
     let MonitorSpan { organisation_id, monitor_id, until: at, .. } = span;
     let incident_id = history::incident_at(tx, organisation_id, monitor_id, at).await?;
     let Some(id) = incident_id else { return Ok(IncidentSnapshot::default()) };
@@ -68,7 +71,8 @@ pub(super) async fn load_snapshot(tx: &mut Tx, span: MonitorSpan) -> Result<Inci
     intents.retain(|intent| intent.created_at <= at);
 
     let resolved_at = incident.as_ref().and_then(|incident| incident.resolved_at);
-    let mut deliveries = history::incident_deliveries(tx, organisation_id, id, resolved_at, at).await?;
+    let mut deliveries =
+        history::incident_deliveries(tx, organisation_id, id, resolved_at, at).await?;
     deliveries.retain(|delivery| delivery.created_at <= at);
     let channels = load_delivery_channels(tx, organisation_id, &deliveries).await?;
     let group = match &incident {
@@ -76,18 +80,30 @@ pub(super) async fn load_snapshot(tx: &mut Tx, span: MonitorSpan) -> Result<Inci
         None => None,
     };
 
-    let notification_state = notification_state_at(&events, &intents, (&deliveries, &channels, group.as_ref()), at);
-    let last_decision = events
-        .iter()
-        .rev()
-        .find_map(|event| stored_planner_input(&event.evidence).map(|input| (event.at, input.evaluation)));
-    Ok(IncidentSnapshot { incident, last_decision, intents, group, deliveries, channels, notification_state })
+    let notification_state =
+        notification_state_at(&events, &intents, (&deliveries, &channels, group.as_ref()), at);
+    let last_decision = events.iter().rev().find_map(|event| {
+        stored_planner_input(&event.evidence).map(|input| (event.at, input.evaluation))
+    });
+    Ok(IncidentSnapshot {
+        incident,
+        last_decision,
+        intents,
+        group,
+        deliveries,
+        channels,
+        notification_state,
+    })
 }
 
 fn notification_state_at(
     events: &[Event],
     intents: &[StoredIntent],
-    (deliveries, channels, group): (&[IncidentDelivery], &[Channel], Option<&types::ExplainedGroup>),
+    (deliveries, channels, group): (
+        &[IncidentDelivery],
+        &[Channel],
+        Option<&types::ExplainedGroup>,
+    ),
     at: Timestamp,
 ) -> OwnedNotificationState {
     let queued = || deliveries.iter().filter(|entry| announces_opening(&entry.delivery.notice));
@@ -110,28 +126,36 @@ fn notification_state_at(
     }
 
     let unaccepted = queued().rfind(|entry| !entry.is_low_priority || verdict != Verdict::Down);
-    if let Some(entry) = unaccepted.filter(|entry| !entry.is_low_priority || accepted().next().is_none()) {
+    if let Some(entry) =
+        unaccepted.filter(|entry| !entry.is_low_priority || accepted().next().is_none())
+    {
         return undelivered_state(&entry.delivery, channels, at);
     }
 
     match accepted().next() {
         // A low-priority notification doesn't report an outage, so it only counts if the monitor
         // was not down.
-        Some(first) if verdict != Verdict::Down => OwnedNotificationState::SentLowPriority(describe_delivery(first)),
+        Some(first) if verdict != Verdict::Down => {
+            OwnedNotificationState::SentLowPriority(describe_delivery(first))
+        }
         _ => OwnedNotificationState::NotSent(not_sent_reason(events, intents, at)),
     }
 }
 
 /// Returns the notification state for a delivery that had not been accepted by time `at`.
-fn undelivered_state(delivery: &Delivery, channels: &[Channel], at: Timestamp) -> OwnedNotificationState {
+fn undelivered_state(
+    delivery: &Delivery,
+    channels: &[Channel],
+    at: Timestamp,
+) -> OwnedNotificationState {
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     let name = channel.map_or("a deleted channel", |channel| &channel.name);
     let error = delivery.last_error.as_ref().map(|error| format!(" ({error})")).unwrap_or_default();
     if delivery.settled_at.is_some_and(|settled_at| settled_at <= at) {
-OwnedNotificationState::NotSent(format!("{name} could not be reached{error}"))
-} else {
-OwnedNotificationState::Pending(format!("{name} had not accepted it yet{error}"))
-}
+        OwnedNotificationState::NotSent(format!("{name} could not be reached{error}"))
+    } else {
+        OwnedNotificationState::Pending(format!("{name} had not accepted it yet{error}"))
+    }
 }
 
 /// Returns the notification that was pending at time `at`, preferring outage notifications.
@@ -143,18 +167,23 @@ pub(super) fn find_pending_intent(
     verdict: Verdict,
     at: Timestamp,
 ) -> Option<&StoredIntent> {
-    let pending = intents.iter().filter(|intent| intent.settled_at.is_none_or(|settled_at| settled_at > at));
+    let pending =
+        intents.iter().filter(|intent| intent.settled_at.is_none_or(|settled_at| settled_at > at));
     let relevant = pending.filter(|intent| !intent.quiet || verdict != Verdict::Up);
     relevant.min_by_key(|intent| intent.quiet)
 }
 
 /// Explains why a notification was still pending at time `at`.
 fn pending_reason(intent: &StoredIntent, events: &[Event], at: Timestamp) -> String {
-    let recorded_reason = events.iter().rev().find_map(|event| suppression_reason(event, intent.event_number));
+    let recorded_reason =
+        events.iter().rev().find_map(|event| suppression_reason(event, intent.event_number));
     match (recorded_reason, &intent.suppression_reason) {
         (Some(reason), _) => reason,
         (None, None) if intent.due_at > at => {
-            format!("other incidents with the same cause may begin until {}", format_utc(intent.due_at))
+            format!(
+                "other incidents with the same cause may begin until {}",
+                format_utc(intent.due_at)
+            )
         }
         // Ignore the intent's suppression reason, because it was recorded after `at`.
         (None, Some(_)) if intent.due_at > at => "other incidents may have the same cause".into(),
@@ -168,11 +197,15 @@ fn suppression_reason(event: &Event, event_number: i64) -> Option<String> {
         return None;
     }
     let plan: Plan = serde_json::from_value(event.evidence.get("plan")?.clone()).ok()?;
-    plan.suppressions.into_iter().find(|suppression| suppression.events.contains(&event_number)).map(|suppression| suppression.explanation)
+    plan.suppressions
+        .into_iter()
+        .find(|suppression| suppression.events.contains(&event_number))
+        .map(|suppression| suppression.explanation)
 }
 
 fn not_sent_reason(events: &[Event], intents: &[StoredIntent], at: Timestamp) -> String {
-    let is_settled = |intent: &&StoredIntent| intent.settled_at.is_some_and(|settled_at| settled_at <= at);
+    let is_settled =
+        |intent: &&StoredIntent| intent.settled_at.is_some_and(|settled_at| settled_at <= at);
     let latest = intents.iter().rev().filter(|intent| intent.kind != "resolved").find(is_settled);
     let outcome = latest.and_then(|intent| intent.outcome.clone());
     let last_reason = events.iter().rev().find_map(|event| {

@@ -23,6 +23,7 @@ pub(super) async fn get(
     let mut tx = api.shared.store.read().await?;
     let group =
         groups::get(&mut tx, organisation, id).await?.ok_or_else(|| Problem::not_found("group"))?;
-    let mut views = build_responses(&mut tx, organisation, vec![group], limits::MAX_GROUP_MEMBERS).await?;
+    let mut views =
+        build_responses(&mut tx, organisation, vec![group], limits::MAX_GROUP_MEMBERS).await?;
     views.pop().map(Json).ok_or_else(|| Problem::not_found("group"))
 }

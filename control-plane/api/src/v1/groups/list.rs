@@ -41,7 +41,9 @@ pub(super) async fn list(
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let stored_groups = groups::list_page(&mut tx, organisation, is_open, before, rows).await?;
-    let Page { items, next_cursor } = Paged::new(stored_groups, &page, |group| group.id.to_string())?.0;
-    let items = build_responses(&mut tx, organisation, items, limits::MAX_GROUP_MEMBERS_IN_LIST).await?;
+    let Page { items, next_cursor } =
+        Paged::new(stored_groups, &page, |group| group.id.to_string())?.0;
+    let items =
+        build_responses(&mut tx, organisation, items, limits::MAX_GROUP_MEMBERS_IN_LIST).await?;
     Ok(Paged(Page { items, next_cursor }))
 }

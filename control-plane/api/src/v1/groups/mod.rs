@@ -107,6 +107,10 @@ pub(super) fn to_group_member(incident: Incident) -> types::GroupMember {
         started_at: ApiTimestamp::from(incident.started_at),
         resolved_at: incident.resolved_at.map(ApiTimestamp::from),
         recovered_at: incident.recovered_at.or(incident.resolved_at).map(ApiTimestamp::from),
-        subject: incident_subject(incident.subject_kind, incident.subject_id, incident.subject_name),
+        subject: incident_subject(
+            incident.subject_kind,
+            incident.subject_id,
+            incident.subject_name,
+        ),
     }
 }

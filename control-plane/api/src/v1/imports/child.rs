@@ -1,8 +1,10 @@
 //! The converter child process, which reads one request from stdin and writes the result or an
 //! error to stdout.
 
-use super::{ImportFile, ImportFormat, ImportOmission, ImportRequest, ImportResult, ImportError};
-use crate::limits::{MAX_IMPORT_FILES, IMPORT_MEMORY_LIMIT, MAX_IMPORT_FILE_NAME_BYTES, IMPORT_TIMEOUT};
+use super::{ImportError, ImportFile, ImportFormat, ImportOmission, ImportRequest, ImportResult};
+use crate::limits::{
+    IMPORT_MEMORY_LIMIT, IMPORT_TIMEOUT, MAX_IMPORT_FILE_NAME_BYTES, MAX_IMPORT_FILES,
+};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use hyperverge_import::upload::{self, File, Format};
 use hyperverge_import::{openapi, postman};
@@ -44,10 +46,14 @@ async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, Imp
     let format = parse_format(request)?;
     let files = files.into_iter().enumerate().map(decode_file).collect::<Result<_, _>>()?;
     let converted = upload::convert(format, files, &variables).await;
-    let converted = converted.map_err(|error| ImportError::new("files", format!("cannot be imported: {error:#}")))?;
+    let converted = converted
+        .map_err(|error| ImportError::new("files", format!("cannot be imported: {error:#}")))?;
 
     let to_omissions = |lines: Vec<_>| {
-        lines.into_iter().map(|(name, description)| ImportOmission { name, what: description }).collect()
+        lines
+            .into_iter()
+            .map(|(name, description)| ImportOmission { name, what: description })
+            .collect()
     };
     Ok(ImportResult {
         resources: converted.resources,
@@ -58,8 +64,9 @@ async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, Imp
 }
 
 fn parse_format(request: ImportRequest) -> Result<Format, ImportError> {
-    let non_empty =
-        |text: Option<String>| text.map(|value| value.trim().to_owned()).filter(|value| !value.is_empty());
+    let non_empty = |text: Option<String>| {
+        text.map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
+    };
     let ImportRequest {
         tags,
         paths,
@@ -87,8 +94,10 @@ fn parse_format(request: ImportRequest) -> Result<Format, ImportError> {
             all_methods,
         }),
         ImportFormat::Openapi => {
-            let base_url = non_empty(request.base_url).as_deref().map(openapi::base_url).transpose();
-            let base_url = base_url.map_err(|error| ImportError::new("base_url", error.to_string()))?;
+            let base_url =
+                non_empty(request.base_url).as_deref().map(openapi::base_url).transpose();
+            let base_url =
+                base_url.map_err(|error| ImportError::new("base_url", error.to_string()))?;
             let credentials = non_empty(request.credentials);
             Format::Openapi(openapi::Options {
                 base_url,
@@ -108,9 +117,13 @@ fn parse_format(request: ImportRequest) -> Result<Format, ImportError> {
 
 fn decode_file((index, file): (usize, ImportFile)) -> Result<File, ImportError> {
     let ImportFile { name, mut content } = file;
-    let field_error = |field: &str, message: &str| ImportError::new(format!("files[{index}].{field}"), message);
+    let field_error =
+        |field: &str, message: &str| ImportError::new(format!("files[{index}].{field}"), message);
     if name.len() > MAX_IMPORT_FILE_NAME_BYTES {
-        return Err(field_error("name", &format!("must be at most {MAX_IMPORT_FILE_NAME_BYTES} bytes")));
+        return Err(field_error(
+            "name",
+            &format!("must be at most {MAX_IMPORT_FILE_NAME_BYTES} bytes"),
+        ));
     }
     content.retain(|c| !c.is_ascii_whitespace());
     let content =

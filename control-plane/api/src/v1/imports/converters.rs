@@ -1,8 +1,8 @@
 //! Spawns a child process for each upload, and kills it if the request is cancelled.
 
-use super::{ImportRequest, ImportError};
+use super::{ImportError, ImportRequest};
 use crate::Problem;
-use crate::limits::{MAX_IMPORT_PROCESSES, MAX_IMPORT_RESULT_BYTES, IMPORT_TIMEOUT};
+use crate::limits::{IMPORT_TIMEOUT, MAX_IMPORT_PROCESSES, MAX_IMPORT_RESULT_BYTES};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_import::upload::TOO_LARGE_MESSAGE;
 use serde_json::value::RawValue;
@@ -28,7 +28,10 @@ pub(crate) struct ConverterPool {
 
 impl Default for ConverterPool {
     fn default() -> Self {
-        Self { process_permits: Semaphore::new(MAX_IMPORT_PROCESSES), organisation_semaphores: Mutex::default() }
+        Self {
+            process_permits: Semaphore::new(MAX_IMPORT_PROCESSES),
+            organisation_semaphores: Mutex::default(),
+        }
     }
 }
 
@@ -48,12 +51,14 @@ impl ConverterPool {
 
         let result = tokio::time::timeout(IMPORT_TIMEOUT, convert_in_child(binary, input)).await;
         let result = result.unwrap_or(Ok(None)).map_err(Problem::internal)?;
-        let too_large = || ImportError::new("files", format!("cannot be imported: {TOO_LARGE_MESSAGE}"));
+        let too_large =
+            || ImportError::new("files", format!("cannot be imported: {TOO_LARGE_MESSAGE}"));
         Ok(result.unwrap_or_else(|| Err(too_large())))
     }
 
     fn organisation_semaphore(&self, organisation: OrganisationId) -> Arc<Semaphore> {
-        let mut semaphores = self.organisation_semaphores.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut semaphores =
+            self.organisation_semaphores.lock().unwrap_or_else(PoisonError::into_inner);
         semaphores.retain(|_, semaphore| semaphore.strong_count() > 0);
         semaphores.get(&organisation).and_then(Weak::upgrade).unwrap_or_else(|| {
             let semaphore = Arc::new(Semaphore::new(1));

@@ -126,7 +126,7 @@ struct ImportOmission {
 struct ImportError {
     field: String,
     #[serde(rename = "rule")]
-message: String,
+    message: String,
 }
 
 impl ImportError {
@@ -145,7 +145,11 @@ async fn convert(
     request: Request,
 ) -> Result<Json<Box<RawValue>>, Problem> {
     let _memory_guard = RequestMemory::for_request(&request, &api);
-    let request: ImportRequest = JsonBody::receive(request, &api, MAX_IMPORT_BYTES).await?.parse()?;
-    let converted = api.converters.run(&api.shared.executable, caller.organisation, request).await?;
-    converted.map(Json).map_err(|ImportError { field, message }| Problem::invalid_field(field, message))
+    let request: ImportRequest =
+        JsonBody::receive(request, &api, MAX_IMPORT_BYTES).await?.parse()?;
+    let converted =
+        api.converters.run(&api.shared.executable, caller.organisation, request).await?;
+    converted
+        .map(Json)
+        .map_err(|ImportError { field, message }| Problem::invalid_field(field, message))
 }

@@ -101,7 +101,8 @@ impl CommentView {
 
 fn validate_comment_text(text: &str) -> Result<(), Problem> {
     let is_forbidden_char = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t');
-    let has_valid_length = text.chars().count() <= limits::MAX_COMMENT_CHARS && !text.trim().is_empty();
+    let has_valid_length =
+        text.chars().count() <= limits::MAX_COMMENT_CHARS && !text.trim().is_empty();
     if has_valid_length && !text.chars().any(is_forbidden_char) {
         return Ok(());
     }

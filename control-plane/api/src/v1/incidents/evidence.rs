@@ -2,8 +2,8 @@
 
 use crate::caller::Viewer;
 use crate::input::Id;
-use crate::v1::monitors::results::result_view;
 use crate::v1::monitors::results::load_trace_url;
+use crate::v1::monitors::results::result_view;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;

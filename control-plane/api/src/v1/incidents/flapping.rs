@@ -37,9 +37,12 @@ pub(super) async fn resolve(
 
     let resolved_by = incidents::describe_actor(&mut tx, organisation, caller.user).await?;
     let group_wait = api.shared.settings().correlator.group_wait();
-    let summary = evaluation::resolve_flapping(&mut tx, organisation, &incident, &resolved_by, group_wait).await?;
+    let summary =
+        evaluation::resolve_flapping(&mut tx, organisation, &incident, &resolved_by, group_wait)
+            .await?;
     let summary = summary.map_err(|error| Problem::conflict(error.to_string()))?;
-    audit::record_action(&mut tx, &caller, "resolved", ("incident", id, &incident.subject_name)).await?;
+    audit::record_action(&mut tx, &caller, "resolved", ("incident", id, &incident.subject_name))
+        .await?;
 
     let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     let view = build_incident_response(&mut tx, organisation, incident).await?;
@@ -56,7 +59,8 @@ pub(super) async fn load_statuses(
     organisation: OrganisationId,
     incidents: &[Incident],
 ) -> Result<BTreeMap<IncidentId, types::Flapping>, StoreError> {
-    let flapping = incidents.iter().filter(|incident| incident.flaps && incident.resolved_at.is_none());
+    let flapping =
+        incidents.iter().filter(|incident| incident.flaps && incident.resolved_at.is_none());
     let ids: Vec<MonitorId> = flapping.clone().filter_map(Incident::monitor_id).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
@@ -71,8 +75,9 @@ pub(super) async fn load_statuses(
         let Flap { changes, within, settle } = specs.get(&monitor_id)?.policy.flap;
         let resolves_at = states.get(&monitor_id)?.settle_until.map(ApiTimestamp::from);
         // A warning incident is suspended while the same monitor has an open outage.
-        let is_suspended =
-            open_incidents.iter().any(|other| other.subject_id == incident.subject_id && other.track > incident.track);
+        let is_suspended = open_incidents
+            .iter()
+            .any(|other| other.subject_id == incident.subject_id && other.track > incident.track);
         (!is_suspended && (changes > 0 || resolves_at.is_some()))
             .then_some((incident.id, types::Flapping { changes, within, settle, resolves_at }))
     };

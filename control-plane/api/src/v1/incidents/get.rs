@@ -25,7 +25,11 @@ pub(super) async fn get(
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
     let now = tx.now().await?;
-    let traceroutes = traces::list_for_incidents(&mut tx, caller.organisation, vec![id], now).await?;
+    let traceroutes =
+        traces::list_for_incidents(&mut tx, caller.organisation, vec![id], now).await?;
     let paths = traceroutes.into_values().flatten().map(FromStored::from_stored).collect();
-    Ok(Json(types::Incident { paths, ..build_incident_response(&mut tx, caller.organisation, incident).await? }))
+    Ok(Json(types::Incident {
+        paths,
+        ..build_incident_response(&mut tx, caller.organisation, incident).await?
+    }))
 }

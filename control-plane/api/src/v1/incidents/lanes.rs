@@ -83,7 +83,9 @@ pub(super) async fn lanes(
     let from = incident.started_at - MARGIN;
     let to = incident.resolved_at.map_or(now, |at| now.min(at + MARGIN));
     let regions = match incident.monitor_id() {
-        Some(monitor_id) => load_region_timelines(&mut tx, organisation, monitor_id, (from, to)).await?,
+        Some(monitor_id) => {
+            load_region_timelines(&mut tx, organisation, monitor_id, (from, to)).await?
+        }
         None => Vec::new(),
     };
     let marks = load_markers(&mut tx, organisation, &incident, to).await?;
@@ -102,16 +104,25 @@ async fn load_region_timelines(
     (from, to): (Timestamp, Timestamp),
 ) -> Result<Vec<RegionTimelineView>, Problem> {
     let specs = monitors::latest_specs(tx, organisation, vec![monitor_id]).await?;
-    let max_gap_ms =
-        specs.get(&monitor_id).map_or(TimeDelta::ZERO, |spec| Thresholds::from_spec(spec).stale_after);
+    let max_gap_ms = specs
+        .get(&monitor_id)
+        .map_or(TimeDelta::ZERO, |spec| Thresholds::from_spec(spec).stale_after);
     let mut regions = Vec::new();
     for series in series::list_for_monitor(tx, organisation, monitor_id, None).await? {
         // Start before `from`, because the initial state is determined by the preceding check.
         let range = (from - max_gap_ms).to_micros()..=to.to_micros();
-        let checks =
-            results::load_range(tx, &series, range, Direction::OldestFirst, MAX_INCIDENT_RESULTS_PER_REGION).await?;
+        let checks = results::load_range(
+            tx,
+            &series,
+            range,
+            Direction::OldestFirst,
+            MAX_INCIDENT_RESULTS_PER_REGION,
+        )
+        .await?;
         if !checks.is_empty() {
-            let spans = build_state_spans(checks, max_gap_ms, (from, to)).into_iter().map(StateSpanView::from);
+            let spans = build_state_spans(checks, max_gap_ms, (from, to))
+                .into_iter()
+                .map(StateSpanView::from);
             regions.push(RegionTimelineView { region: series.region, spans: spans.collect() });
         }
     }
@@ -124,15 +135,21 @@ async fn load_markers(
     incident: &Incident,
     until: Timestamp,
 ) -> Result<Vec<TimelineMarkerView>, Problem> {
-    let events = incidents::timeline(tx, organisation, incident.id, 0, MAX_POST_MORTEM_EVENTS).await?;
-    let find_event = |predicate: &dyn Fn(&Event) -> bool| events.iter().find(|event| predicate(event));
+    let events =
+        incidents::timeline(tx, organisation, incident.id, 0, MAX_POST_MORTEM_EVENTS).await?;
+    let find_event =
+        |predicate: &dyn Fn(&Event) -> bool| events.iter().find(|event| predicate(event));
     let find_by_kind = |kind: EventKind| find_event(&|event| event.kind == kind.as_str());
     let quorum = find_event(&|event| matches!(event.verdict, Verdict::Down | Verdict::Degraded));
     // Use the last acknowledgement, because any earlier ones have been removed.
     let acknowledged = events.iter().rfind(|event| event.kind == EventKind::Acknowledged.as_str());
 
     let to_marker = |kind, event: Option<&Event>| {
-        event.map(|event| TimelineMarkerView { at: ApiTimestamp::from(event.at), kind, event: event.number })
+        event.map(|event| TimelineMarkerView {
+            at: ApiTimestamp::from(event.at),
+            kind,
+            event: event.number,
+        })
     };
     let mut markers: Vec<TimelineMarkerView> = [
         to_marker("quorum", quorum),
@@ -148,16 +165,25 @@ async fn load_markers(
             .await?;
     for entry in deliveries {
         let delivery = entry.delivery;
-        let delivered_at = delivery.settled_at.filter(|_| delivery.state == DeliveryState::Delivered);
+        let delivered_at =
+            delivery.settled_at.filter(|_| delivery.state == DeliveryState::Delivered);
         let event = match entry.group_lead_id {
             None => delivery.notice.event_number,
-            Some(_) => events.iter().rfind(|event| event.at <= entry.created_at).map_or(1, |event| event.number),
+            Some(_) => events
+                .iter()
+                .rfind(|event| event.at <= entry.created_at)
+                .map_or(1, |event| event.number),
         };
-        let is_duplicate = |marker: &TimelineMarkerView| (marker.kind, marker.event) == ("notified", event);
+        let is_duplicate =
+            |marker: &TimelineMarkerView| (marker.kind, marker.event) == ("notified", event);
         if let Some(at) = delivered_at
             && !markers.iter().any(is_duplicate)
         {
-            markers.push(TimelineMarkerView { at: ApiTimestamp::from(at), kind: "notified", event });
+            markers.push(TimelineMarkerView {
+                at: ApiTimestamp::from(at),
+                kind: "notified",
+                event,
+            });
         }
     }
 

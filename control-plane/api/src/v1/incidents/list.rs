@@ -60,7 +60,8 @@ pub(super) async fn list(
     let rows = page.fetch_limit()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let monitor = named::resolve_monitor_id(&mut tx, organisation, query.monitor.as_deref()).await?;
+    let monitor =
+        named::resolve_monitor_id(&mut tx, organisation, query.monitor.as_deref()).await?;
     filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
     let matches = incidents::list_page(&mut tx, organisation, &filter, before, rows).await?;
     let Page { items, next_cursor } =
@@ -85,15 +86,27 @@ fn parse_filter(query: &IncidentsQuery) -> Result<Filter, Problem> {
             query.subject.as_deref(),
             "must be monitor, agent, region, database, channel or secret",
         )?,
-        scope: parse_enum_param("scope", query.scope.as_deref(), "must be local, regional or global")?,
-        severity: parse_enum_param("severity", query.severity.as_deref(), "must be critical, warning or info")?,
+        scope: parse_enum_param(
+            "scope",
+            query.scope.as_deref(),
+            "must be local, regional or global",
+        )?,
+        severity: parse_enum_param(
+            "severity",
+            query.severity.as_deref(),
+            "must be critical, warning or info",
+        )?,
         group: query.group.map(GroupId::from_uuid),
         since: parse_time_param("since", query.since.as_deref())?,
         until: parse_time_param("until", query.until.as_deref())?,
     })
 }
 
-fn parse_enum_param<T: FromStr>(field: &str, text: Option<&str>, message: &str) -> Result<Option<T>, Problem> {
+fn parse_enum_param<T: FromStr>(
+    field: &str,
+    text: Option<&str>,
+    message: &str,
+) -> Result<Option<T>, Problem> {
     text.map(|text| text.parse().map_err(|_| Problem::invalid_field(field, message))).transpose()
 }
 

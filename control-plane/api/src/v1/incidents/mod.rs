@@ -16,7 +16,7 @@ use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{GroupId, OrganisationId};
 use hyperverge_control_core::notification::NoticeRegion;
-use hyperverge_control_core::paging::{Cause, AlertDeliveryStatus};
+use hyperverge_control_core::paging::{AlertDeliveryStatus, Cause};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::incidents::Incident;
@@ -40,7 +40,11 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(post_mortem::post_mortem))
 }
 
-pub(super) fn incident_subject(kind: SubjectKind, id: String, name: String) -> types::IncidentSubject {
+pub(super) fn incident_subject(
+    kind: SubjectKind,
+    id: String,
+    name: String,
+) -> types::IncidentSubject {
     types::IncidentSubject { kind: kind.as_str().to_owned(), id, name }
 }
 
@@ -68,18 +72,25 @@ async fn build_responses(
     let group_ids: BTreeSet<GroupId> =
         incidents.iter().filter_map(|incident| incident.group_id).collect();
     let groups = if group_ids.is_empty() {
-Vec::new()
-} else {
-groups::get_many(tx, organisation, group_ids.into_iter().collect()).await?
-};
-    let delivery_states =
-        alerts::load_delivery_statuses(tx, organisation, incidents.iter().map(|incident| incident.id).collect()).await?;
+        Vec::new()
+    } else {
+        groups::get_many(tx, organisation, group_ids.into_iter().collect()).await?
+    };
+    let delivery_states = alerts::load_delivery_statuses(
+        tx,
+        organisation,
+        incidents.iter().map(|incident| incident.id).collect(),
+    )
+    .await?;
     let mut flapping = flapping::load_statuses(tx, organisation, &incidents).await?;
 
     let to_response = |incident: Incident| {
-        let mut channel_states = delivery_states.get(&incident.id).into_iter().flat_map(|by_channel| by_channel.values());
-        let notified =
-            incident.has_legacy_announcement() || channel_states.any(|state| *state == AlertDeliveryStatus::Accepted);
+        let mut channel_states = delivery_states
+            .get(&incident.id)
+            .into_iter()
+            .flat_map(|by_channel| by_channel.values());
+        let notified = incident.has_legacy_announcement()
+            || channel_states.any(|state| *state == AlertDeliveryStatus::Accepted);
         let is_incident_group = |group: &&StoredGroup| Some(group.id) == incident.group_id;
         let group = groups.iter().find(is_incident_group).cloned().map(group_reference);
         let flapping = flapping.remove(&incident.id);
@@ -112,7 +123,11 @@ fn incident_view(
         verdict: incident.verdict.into(),
         scope: incident.scope.into(),
         severity: incident.severity.into(),
-        subject: incident_subject(incident.subject_kind, incident.subject_id, incident.subject_name),
+        subject: incident_subject(
+            incident.subject_kind,
+            incident.subject_id,
+            incident.subject_name,
+        ),
         summary: incident.summary,
         regions: incident.regions.into_iter().map(region_response).collect(),
         started_at: ApiTimestamp::from(incident.started_at),

@@ -55,18 +55,22 @@ async fn load_post_mortem_data(
         truncated_sections.push("events");
     }
 
-    let stored_comments = comments::list_page(tx, organisation, id, 0, limits::MAX_COMMENTS).await?;
-    let deliveries = load_deliveries(tx, organisation, &incident, &events, &mut truncated_sections).await?;
+    let stored_comments =
+        comments::list_page(tx, organisation, id, 0, limits::MAX_COMMENTS).await?;
+    let deliveries =
+        load_deliveries(tx, organisation, &incident, &events, &mut truncated_sections).await?;
     let authors = stored_comments.iter().map(|comment| comment.author_id);
     let users = UserEmails::load(tx, organisation, authors.chain(incident.acknowledged_by)).await?;
     let target =
-        notices::monitor_target(tx, organisation, incident.subject_kind, &incident.subject_id).await?;
+        notices::monitor_target(tx, organisation, incident.subject_kind, &incident.subject_id)
+            .await?;
     let group = match incident.group_id {
         Some(group) => load_group(tx, organisation, group, &mut truncated_sections).await?,
         None => None,
     };
     let evidence = super::evidence::load_evidence(tx, organisation, &incident).await?.comparison();
-    let flapping = super::flapping::load_statuses(tx, organisation, std::slice::from_ref(&incident)).await?;
+    let flapping =
+        super::flapping::load_statuses(tx, organisation, std::slice::from_ref(&incident)).await?;
 
     Ok(PostMortemData {
         id: id.to_string(),
@@ -110,7 +114,8 @@ async fn load_group(
 ) -> Result<Option<Group>, Problem> {
     let Some(group) = groups::get(tx, organisation, id).await? else { return Ok(None) };
     let max_members = limits::MAX_GROUP_MEMBERS;
-    let mut members = incidents::list_earliest_in_groups(tx, organisation, vec![id], max_members + 1).await?;
+    let mut members =
+        incidents::list_earliest_in_groups(tx, organisation, vec![id], max_members + 1).await?;
     if members.len() > usize::try_from(max_members).unwrap_or(usize::MAX) {
         members.pop();
         truncated_sections.push("incidents of its group");
@@ -155,7 +160,8 @@ async fn load_deliveries(
 ) -> Result<Vec<DeliveryRecord>, Problem> {
     let resolved_at = incident.resolved_at;
     let entries =
-        history::incident_deliveries(tx, organisation, incident.id, resolved_at, Timestamp::MAX).await?;
+        history::incident_deliveries(tx, organisation, incident.id, resolved_at, Timestamp::MAX)
+            .await?;
     if entries.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {
         truncated_sections.push("notices");
     }
@@ -175,7 +181,8 @@ async fn load_deliveries(
         }
         // Attribute a group notification to this incident's latest event at the time of the
         // notification.
-        let latest_event = events.iter().rfind(|event| event.at <= created_at).map_or(0, |event| event.number);
+        let latest_event =
+            events.iter().rfind(|event| event.at <= created_at).map_or(0, |event| event.number);
         deliveries.push(DeliveryRecord {
             event_number: group_lead_id.map_or(delivery.notice.event_number, |_| latest_event),
             kind: delivery.notice.kind.to_string(),

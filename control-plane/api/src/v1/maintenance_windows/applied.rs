@@ -11,7 +11,7 @@
 use super::MaintenanceWindowChange;
 use crate::input::JsonBody;
 use crate::v1::apply::{ManagedResource, UpsertOutcome};
-use crate::v1::suppressions::{self, SuppressionChange, NewSuppression, first_period};
+use crate::v1::suppressions::{self, NewSuppression, SuppressionChange, first_period};
 use crate::{Api, Problem, resource, returned};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Changes;
@@ -38,13 +38,15 @@ impl ManagedResource for MaintenanceWindows {
         body: JsonBody,
         existing_id: Option<SuppressionId>,
     ) -> Result<UpsertOutcome, Problem> {
-        let new =
-            body.parse_create(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
+        let new = body
+            .parse_create(&returned::MAINTENANCE_WINDOW)?
+            .map(types::NewMaintenanceWindow::into);
         let new: NewSuppression = new.into_result(Vec::new()).map_err(Problem::invalid)?;
         let name = new.text.trim().to_owned();
         let now = tx.now().await?;
 
-        let existing = MAINTENANCE_WINDOWS.lock_optional(tx, caller.organisation, existing_id).await?;
+        let existing =
+            MAINTENANCE_WINDOWS.lock_optional(tx, caller.organisation, existing_id).await?;
         let (matching, superseded) = match existing {
             Some(row) if has_same_schedule(&row, &new) => (Some(row), None),
             other => (None, other),
@@ -52,7 +54,12 @@ impl ManagedResource for MaintenanceWindows {
 
         if has_expired(&new, now) {
             let Some(row) = matching else {
-                return Ok(UpsertOutcome { id: None, name, is_new: false, changes: Changes::new() });
+                return Ok(UpsertOutcome {
+                    id: None,
+                    name,
+                    is_new: false,
+                    changes: Changes::new(),
+                });
             };
             let id = Some(row.id());
             let changes = [("state".to_owned(), json!(["active", "expired"]))];
@@ -73,7 +80,9 @@ impl ManagedResource for MaintenanceWindows {
             suppressions::expire_locked::<types::MaintenanceWindow>(tx, caller, row).await?;
         }
 
-        let new_draft = || Ok(Draft { value: NewSuppression { text: name.clone(), ..new }, problems: Vec::new() });
+        let new_draft = || {
+            Ok(Draft { value: NewSuppression { text: name.clone(), ..new }, problems: Vec::new() })
+        };
         let outcome = resource::upsert::<types::MaintenanceWindow>(
             (tx, caller),
             name.clone(),
@@ -143,7 +152,8 @@ async fn change_from_file(
     let Some(matchers) = &mut draft.value.matchers else { return Ok(draft) };
     let stored_names = &row.suppression.matchers.monitors;
     let requested_names = matchers.monitors.iter().take(MAX_SUPPRESSION_MONITORS);
-    let added_names: Vec<String> = requested_names.filter(|name| !stored_names.contains(name)).cloned().collect();
+    let added_names: Vec<String> =
+        requested_names.filter(|name| !stored_names.contains(name)).cloned().collect();
     let existing_monitors = monitors::ids_by_name(tx, organisation, added_names.clone()).await?;
     for name in added_names.iter().filter(|name| !existing_monitors.contains_key(*name)) {
         let current_name = row.name_changes.current_name(name);

@@ -5,7 +5,9 @@ mod replace;
 
 pub(super) use applied::MaintenanceWindows;
 
-use super::suppressions::{self, SuppressionChange, KindSpecificFields, NewSuppression, SuppressionView, SuppressionsQuery};
+use super::suppressions::{
+    self, KindSpecificFields, NewSuppression, SuppressionChange, SuppressionView, SuppressionsQuery,
+};
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
@@ -113,7 +115,8 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.parse_create(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
+    let new =
+        body.parse_create(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
     resource::create::<types::MaintenanceWindow>(&api, caller, request, &body.0, new).await
 }
 
@@ -144,8 +147,14 @@ async fn patch(
 ) -> Result<Response, Problem> {
     let (body_revision, change) = body.parse_update(&returned::MAINTENANCE_WINDOW, id)?;
     let change = change.map(MaintenanceWindowChange::into);
-    resource::update::<types::MaintenanceWindow>(&api, caller, id, &preconditions, (body_revision, change))
-        .await
+    resource::update::<types::MaintenanceWindow>(
+        &api,
+        caller,
+        id,
+        &preconditions,
+        (body_revision, change),
+    )
+    .await
 }
 
 /// Ends a maintenance window immediately. The window remains listed as a record of why

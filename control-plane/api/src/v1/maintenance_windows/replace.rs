@@ -28,7 +28,8 @@ pub(super) async fn replace(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (body_revision, new) = body.parse_update::<NewMaintenanceWindow>(&returned::MAINTENANCE_WINDOW, id)?;
+    let (body_revision, new) =
+        body.parse_update::<NewMaintenanceWindow>(&returned::MAINTENANCE_WINDOW, id)?;
     let new = NewSuppression::from(new.into_result(Vec::new()).map_err(Problem::invalid)?);
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<MaintenanceWindow>(&mut tx, caller, id, &preconditions).await?;

@@ -77,12 +77,14 @@ async fn require_password(
     password: String,
     field: &str,
 ) -> Result<(), Problem> {
-    let origin = AttemptOrigin { account: user.email.clone(), network: caller.network, is_known: true };
+    let origin =
+        AttemptOrigin { account: user.email.clone(), network: caller.network, is_known: true };
     let now = hyperverge_control_base::clock::monotonic();
     api.sign_in_throttle.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
 
     let mut tx = api.shared.store.read().await?;
-    let password_hash = users::find_by_email(&mut tx, &user.email).await?.map(|(_, password_hash)| password_hash);
+    let password_hash =
+        users::find_by_email(&mut tx, &user.email).await?.map(|(_, password_hash)| password_hash);
     drop(tx);
     if !api.passwords.verify(password, password_hash, true).await? {
         api.sign_in_throttle.record_failure(&origin, hyperverge_control_base::clock::monotonic());

@@ -8,7 +8,9 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
-use hyperverge_control_core::people::second_factor::{TotpSecret, generate_recovery_codes, hash_recovery_code};
+use hyperverge_control_core::people::second_factor::{
+    TotpSecret, generate_recovery_codes, hash_recovery_code,
+};
 use hyperverge_control_services::notify::{AccountEmail, spawn_account_email};
 use hyperverge_control_store::{audit, second_factors};
 use qrcodegen::{QrCode, QrCodeEcc};
@@ -75,7 +77,8 @@ pub(super) async fn begin(
 
     let url = factor.provisioning_url(&user.email);
     let qr = QrCode::encode_text(&url, QrCodeEcc::Medium).map_err(Problem::internal)?;
-    let render_row = |y| (0..qr.size()).map(|x| if qr.get_module(x, y) { '1' } else { '0' }).collect();
+    let render_row =
+        |y| (0..qr.size()).map(|x| if qr.get_module(x, y) { '1' } else { '0' }).collect();
     let qr = (0..qr.size()).map(render_row).collect();
     Ok(Json(NewSecondFactor { secret: factor.to_base32(), url, qr }))
 }
@@ -99,10 +102,15 @@ pub(super) async fn confirm(
         return Err(Problem::conflict("the second factor is already on"));
     }
 
-    let invalid_code =
-        || Problem::invalid_field("code", "is not the present code; check the clock of your authenticator");
+    let invalid_code = || {
+        Problem::invalid_field(
+            "code",
+            "is not the present code; check the clock of your authenticator",
+        )
+    };
     let attempt = record_code_attempt(&api, &user)?;
-    let step = factor.verify(&code, hyperverge_control_base::clock::wall()).ok_or_else(invalid_code)?;
+    let step =
+        factor.verify(&code, hyperverge_control_base::clock::wall()).ok_or_else(invalid_code)?;
     api.sign_in_throttle.record_success(&attempt);
     second_factors::mark_step_used(&mut tx, user_key, step).await?;
 
@@ -119,8 +127,11 @@ pub(super) async fn confirm(
     tx.commit().await?;
 
     let message = "To sign in with your password, you also need a code of your authenticator.";
-    let email =
-        AccountEmail::security_notice(&user, "Your HyperVerge account has a second factor", message);
+    let email = AccountEmail::security_notice(
+        &user,
+        "Your HyperVerge account has a second factor",
+        message,
+    );
     spawn_account_email(&api.shared, email);
     Ok(Json(RecoveryCodes { recovery_codes: codes }))
 }
@@ -140,13 +151,21 @@ pub(super) async fn remove(
 
     let mut tx = api.shared.store.begin().await?;
     second_factors::remove(&mut tx, user.organisation, user.id).await?;
-    audit::record_action(&mut tx, &caller, "removed the second factor of", ("person", user.id, &user.email))
-        .await?;
+    audit::record_action(
+        &mut tx,
+        &caller,
+        "removed the second factor of",
+        ("person", user.id, &user.email),
+    )
+    .await?;
     tx.commit().await?;
 
     let message = "Your password alone signs in to your account.";
-    let email =
-        AccountEmail::security_notice(&user, "Your second factor for HyperVerge was removed", message);
+    let email = AccountEmail::security_notice(
+        &user,
+        "Your second factor for HyperVerge was removed",
+        message,
+    );
     spawn_account_email(&api.shared, email);
     Ok(StatusCode::NO_CONTENT)
 }

@@ -38,7 +38,8 @@ pub(super) async fn list(
 ) -> Result<Json<Sessions>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let sessions = login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
+    let sessions =
+        login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
     let to_response = |stored: login_sessions::ActiveSession| Session {
         id: stored.family.as_uuid(),
         client: stored.client,
@@ -59,7 +60,14 @@ pub(super) async fn end_all(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let keep_none = SessionId::nil();
-    login_sessions::revoke_other_sessions(&mut tx, caller.organisation, caller.user, keep_none, now).await?;
+    login_sessions::revoke_other_sessions(
+        &mut tx,
+        caller.organisation,
+        caller.user,
+        keep_none,
+        now,
+    )
+    .await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -74,7 +82,8 @@ pub(super) async fn end(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let sessions = login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
+    let sessions =
+        login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
     if !sessions.iter().any(|session| session.family == id) {
         return Err(Problem::not_found("session"));
     }

@@ -2,8 +2,8 @@
 
 use super::MonitorBatch;
 use super::delete::delete_locked;
-use super::validate_draft;
 use super::put::update_locked;
+use super::validate_draft;
 use crate::input::JsonBody;
 use crate::v1::apply::{ManagedResource, UpsertOutcome};
 use crate::{Api, Problem, returned};

@@ -32,10 +32,10 @@ pub(super) async fn collect_warnings(
         // `None` sorts first, so a single capable agent suppresses the warning.
         let Some(Some(missing)) = missing.min() else { continue };
         let remedy = if FEATURES.contains(&missing.as_str()) {
-"upgrade them"
-} else {
-"`hyperverge-agent doctor` says why"
-};
+            "upgrade them"
+        } else {
+            "`hyperverge-agent doctor` says why"
+        };
         let name = &region.name;
         warnings.push(format!(
             "no agent in {name} can run this monitor, because they lack the capability {missing}: {remedy}"

@@ -5,7 +5,10 @@ use super::results::result_view;
 use super::trial::{MINUTE, millis};
 use crate::caller::Editor;
 use crate::input::Id;
-use crate::limits::{REVISION_PROPAGATION_TIMEOUT, MANUAL_CHECK_SEARCH_LIMIT, MAX_MANUAL_CHECKS_PER_MINUTE, TRIAL_GRACE_PERIOD, TRIAL_POLL_INTERVAL};
+use crate::limits::{
+    MANUAL_CHECK_SEARCH_LIMIT, MAX_MANUAL_CHECKS_PER_MINUTE, REVISION_PROPAGATION_TIMEOUT,
+    TRIAL_GRACE_PERIOD, TRIAL_POLL_INTERVAL,
+};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -63,7 +66,8 @@ pub(super) async fn check(
         expires_at: now + millis(timeout),
     };
     let round_id =
-        confirmations::start_manual_round(&mut tx, organisation, &request, BURST_CAPABILITY).await?;
+        confirmations::start_manual_round(&mut tx, organisation, &request, BURST_CAPABILITY)
+            .await?;
     let regions = assignments::list_active_regions(&mut tx, organisation).await?;
     tx.commit().await?;
     api.shared.wake.confirmations.notify_one();
@@ -71,7 +75,8 @@ pub(super) async fn check(
     let start = clock::monotonic();
     let (mut tx, responded_by_region) = loop {
         let mut tx = api.shared.store.read().await?;
-        let responded_by_region = confirmations::load_round_progress(&mut tx, organisation, round_id).await?;
+        let responded_by_region =
+            confirmations::load_round_progress(&mut tx, organisation, round_id).await?;
         if responded_by_region.values().all(|responded| *responded) || start.elapsed() >= timeout {
             break (tx, responded_by_region);
         }
@@ -79,7 +84,9 @@ pub(super) async fn check(
         tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
     };
 
-    let recent_results = results::list_page(&mut tx, organisation, id, None, None, MANUAL_CHECK_SEARCH_LIMIT).await?;
+    let recent_results =
+        results::list_page(&mut tx, organisation, id, None, None, MANUAL_CHECK_SEARCH_LIMIT)
+            .await?;
     // A region may check several times to confirm a failure. Results are sorted newest first, so
     // keep each region's first entry.
     let mut latest_by_region = BTreeMap::new();
@@ -88,30 +95,39 @@ pub(super) async fn check(
     }
 
     let assigned_monitor = assignment::Monitor::from_spec(id, monitor.revision, &monitor.spec);
-    let region_names = regions.into_iter().filter(|region| assigned_monitor.runs_in(region)).map(|region| region.name);
+    let region_names = regions
+        .into_iter()
+        .filter(|region| assigned_monitor.runs_in(region))
+        .map(|region| region.name);
     let missing: Vec<_> = region_names
         .filter(|name| !latest_by_region.contains_key(name))
         .map(|name| {
             let reason = if responded_by_region.contains_key(&name) {
-"its agent did not answer in time"
-} else {
-"no agent checks it there"
-};
+                "its agent did not answer in time"
+            } else {
+                "no agent checks it there"
+            };
             missing_region(name, reason)
         })
         .collect();
 
-    let outcomes: Vec<_> = latest_by_region.values().map(|result| history::decode_outcome(result.outcome)).collect();
+    let outcomes: Vec<_> =
+        latest_by_region.values().map(|result| history::decode_outcome(result.outcome)).collect();
     let region_count = u32::try_from(latest_by_region.len() + missing.len()).unwrap_or(u32::MAX);
     let verdict = predict_verdict(monitor.spec.policy.quorum, region_count, &outcomes).into();
     let trace_url = monitor.spec.trace_url.as_deref();
-    let items = latest_by_region.into_values().map(|result| result_view(result, trace_url)).collect();
+    let items =
+        latest_by_region.into_values().map(|result| result_view(result, trace_url)).collect();
     Ok(Json(types::Check { verdict, items, missing, preview: None }))
 }
 
 /// Waits for a recent monitor change to reach the agents, because they can only check monitors that
 /// they have received.
-async fn wait_for_propagation(api: &Api, organisation: OrganisationId, id: MonitorId) -> Result<(), Problem> {
+async fn wait_for_propagation(
+    api: &Api,
+    organisation: OrganisationId,
+    id: MonitorId,
+) -> Result<(), Problem> {
     let start = clock::monotonic();
     while start.elapsed() < REVISION_PROPAGATION_TIMEOUT {
         let mut tx = api.shared.store.read().await?;

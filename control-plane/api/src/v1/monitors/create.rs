@@ -1,6 +1,9 @@
 //! `POST /monitors`.
 
-use super::{capabilities, heartbeat, validate_draft, map_name_conflict, references, secrets, wake_background_tasks};
+use super::{
+    capabilities, heartbeat, map_name_conflict, references, secrets, validate_draft,
+    wake_background_tasks,
+};
 use crate::caller::Editor;
 use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::from_stored::FromStored;
@@ -50,7 +53,8 @@ pub(super) async fn create(
     };
 
     let monitor = insert(&mut create.tx, &api, caller, draft).await?;
-    let warnings = capabilities::collect_warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
+    let warnings =
+        capabilities::collect_warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
     let view = types::Monitor { warnings, ..FromStored::from_stored(monitor) };
     let response = create.finish(&api, &view).await?;
     wake_background_tasks(&api);
@@ -118,7 +122,9 @@ pub(super) async fn insert_prepared(
     specs: &[(MonitorId, &MonitorSpec)],
 ) -> Result<(), Problem> {
     let now = tx.now().await?;
-    monitors::insert_all(tx, &api.shared.keys, organisation, specs, now).await.map_err(map_name_conflict)?;
+    monitors::insert_all(tx, &api.shared.keys, organisation, specs, now)
+        .await
+        .map_err(map_name_conflict)?;
     for &(id, spec) in specs {
         heartbeat::init_state(tx, api, (organisation, id), spec, now).await?;
         if !spec.agree.is_empty() {

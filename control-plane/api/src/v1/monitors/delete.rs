@@ -45,8 +45,13 @@ pub(super) async fn delete(
 }
 
 /// Deletes a monitor that the caller has already locked.
-pub(super) async fn delete_locked(tx: &mut Tx, caller: &Caller, monitor: &Monitor) -> Result<(), Problem> {
-    let dependents = references::find_dependents(tx, caller.organisation, &monitor.spec.name).await?;
+pub(super) async fn delete_locked(
+    tx: &mut Tx,
+    caller: &Caller,
+    monitor: &Monitor,
+) -> Result<(), Problem> {
+    let dependents =
+        references::find_dependents(tx, caller.organisation, &monitor.spec.name).await?;
     if !dependents.is_empty() {
         return Err(has_dependents_error(dependents.iter().map(|(_, name)| &**name)));
     }
@@ -61,10 +66,15 @@ pub(super) fn has_dependents_error<'a>(dependents: impl Iterator<Item = &'a str>
 
 /// Deletes monitors in bulk. The caller must lock them and ensure that no remaining monitor depends
 /// on them.
-pub(super) async fn delete_many(tx: &mut Tx, caller: &Caller, to_delete: &[Monitor]) -> Result<(), Problem> {
+pub(super) async fn delete_many(
+    tx: &mut Tx,
+    caller: &Caller,
+    to_delete: &[Monitor],
+) -> Result<(), Problem> {
     let now = tx.now().await?;
     let specs: Vec<_> = to_delete.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();
-    evaluation::reset_monitors(tx, caller.organisation, &specs, ClosureReason::Deleted, now).await?;
+    evaluation::reset_monitors(tx, caller.organisation, &specs, ClosureReason::Deleted, now)
+        .await?;
     monitors::delete_all(tx, caller.organisation, to_delete, now).await?;
     let entries = to_delete.iter().map(|monitor| {
         let id = monitor.id.to_string();

@@ -6,8 +6,8 @@ use crate::page::PageQuery;
 use crate::v1::named;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::Tx;
-use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::monitor_search::{self, Filter, State};
+use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 
@@ -57,23 +57,29 @@ impl MonitorsQuery {
         };
 
         let mut matches = if filter.is_empty() {
-monitors::list_page(tx, organisation, &after, rows).await?
-} else {
-monitor_search::list_page(tx, organisation, &filter, &after, rows).await?
-};
-        hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut matches).await?;
+            monitors::list_page(tx, organisation, &after, rows).await?
+        } else {
+            monitor_search::list_page(tx, organisation, &filter, &after, rows).await?
+        };
+        hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut matches)
+            .await?;
         Ok((page, matches))
     }
 }
 
 pub(in crate::v1) fn validate_search_text(text: Option<String>) -> Result<Option<String>, Problem> {
     if text.as_ref().is_some_and(|text| text.chars().count() > MAX_SEARCH_CHARS) {
-        return Err(Problem::invalid_field("text", format!("must have at most {MAX_SEARCH_CHARS} characters")));
+        return Err(Problem::invalid_field(
+            "text",
+            format!("must have at most {MAX_SEARCH_CHARS} characters"),
+        ));
     }
     Ok(text.filter(|text| !text.is_empty()))
 }
 
-pub(in crate::v1) fn parse_label_filters(text: &str) -> Result<Vec<(String, Option<String>)>, Problem> {
+pub(in crate::v1) fn parse_label_filters(
+    text: &str,
+) -> Result<Vec<(String, Option<String>)>, Problem> {
     let labels: Vec<_> = text
         .split(',')
         .map(|label| match label.split_once([':', '=']) {
@@ -83,11 +89,11 @@ pub(in crate::v1) fn parse_label_filters(text: &str) -> Result<Vec<(String, Opti
         .collect();
     let all_have_names = labels.iter().all(|(name, _)| !name.is_empty());
     if all_have_names && labels.len() <= MAX_LABEL_FILTERS {
-Ok(labels)
-} else {
-let message = format!("must be 1 to {MAX_LABEL_FILTERS} labels such as team:payments");
-            Err(Problem::invalid_field("label", message))
-}
+        Ok(labels)
+    } else {
+        let message = format!("must be 1 to {MAX_LABEL_FILTERS} labels such as team:payments");
+        Err(Problem::invalid_field("label", message))
+    }
 }
 
 #[cfg(test)]
@@ -97,7 +103,8 @@ mod tests {
     #[test]
     fn parses_label_filters_with_optional_values() {
         let label = |name: &str, value: Option<&str>| (name.to_owned(), value.map(str::to_owned));
-        let parsed = parse_label_filters("team:payments, env=prod,tier,url:http://a").expect("labels");
+        let parsed =
+            parse_label_filters("team:payments, env=prod,tier,url:http://a").expect("labels");
         let expected = [
             label("team", Some("payments")),
             label("env", Some("prod")),
@@ -105,6 +112,10 @@ mod tests {
             label("url", Some("http://a")),
         ];
         assert_eq!(parsed, expected);
-        assert!(parse_label_filters("").is_err() && parse_label_filters(":payments").is_err() && parse_label_filters("a,").is_err());
+        assert!(
+            parse_label_filters("").is_err()
+                && parse_label_filters(":payments").is_err()
+                && parse_label_filters("a,").is_err()
+        );
     }
 }

@@ -25,7 +25,12 @@ pub(super) async fn get(
     let mut monitor = monitors::get(&mut tx, caller.organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("monitor"))?;
-    states::apply_display_verdicts(&mut tx, caller.organisation, std::slice::from_mut(&mut monitor)).await?;
+    states::apply_display_verdicts(
+        &mut tx,
+        caller.organisation,
+        std::slice::from_mut(&mut monitor),
+    )
+    .await?;
     let view = types::Monitor::from_stored(monitor);
     Ok(([(ETAG, super::monitor_etag(&view))], Json(view)).into_response())
 }

@@ -61,11 +61,17 @@ pub(super) async fn rotate_key(
     Id(id): Id<MonitorId>,
 ) -> Result<Json<types::NewHeartbeatUrl>, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let monitor = require_heartbeat_monitor(monitors::lock(&mut tx, caller.organisation, id).await?)?;
+    let monitor =
+        require_heartbeat_monitor(monitors::lock(&mut tx, caller.organisation, id).await?)?;
     let key = generate_key();
     heartbeats::set_key(&mut tx, &api.shared.keys, (caller.organisation, id), &key).await?;
-    audit::record_action(&mut tx, &caller, "made a new key for", ("monitor", id, &monitor.spec.name))
-        .await?;
+    audit::record_action(
+        &mut tx,
+        &caller,
+        "made a new key for",
+        ("monitor", id, &monitor.spec.name),
+    )
+    .await?;
     tx.commit().await?;
     Ok(Json(types::NewHeartbeatUrl { url: ping_url(&api, &key) }))
 }
@@ -114,7 +120,8 @@ pub(super) async fn migrate_state(
 
     let group_wait = api.shared.settings().correlator.group_wait();
     let now = tx.now().await?;
-    let Some(LockedJob { spec, mut ping_state, .. }) = lock_job(tx, job, group_wait, now).await? else {
+    let Some(LockedJob { spec, mut ping_state, .. }) = lock_job(tx, job, group_wait, now).await?
+    else {
         return Ok(());
     };
     ping_state.apply_edit(&spec, new_spec, tx.now().await?);

@@ -67,12 +67,20 @@ pub(super) async fn measurements(
     let mut series = Vec::new();
     let mut truncated_at = None;
     for region_series in regions {
-        let checks =
-            results::load_range(&mut tx, &region_series, range.clone(), Direction::NewestFirst, max_checks).await?;
-        truncated_at = truncated_at.max(checks.get(max_checks - 1).map(|oldest| oldest.row.due.to_millis()));
+        let checks = results::load_range(
+            &mut tx,
+            &region_series,
+            range.clone(),
+            Direction::NewestFirst,
+            max_checks,
+        )
+        .await?;
+        truncated_at =
+            truncated_at.max(checks.get(max_checks - 1).map(|oldest| oldest.row.due.to_millis()));
         let mut chart = MeasurementChart::new(from, step, points);
         checks.iter().filter(|check| !check.is_undated()).for_each(|check| chart.add(&check.row));
-        let to_view = |(name, values)| SeriesView { name, region: region_series.region.clone(), values };
+        let to_view =
+            |(name, values)| SeriesView { name, region: region_series.region.clone(), values };
         series.extend(chart.into_means().map(to_view));
     }
 

@@ -1,8 +1,7 @@
 //! Endpoints for managing monitors, reading their states and results, and running on-demand checks.
 
-mod capabilities;
 mod applied;
-mod pending_check;
+mod capabilities;
 mod check;
 mod create;
 mod delete;
@@ -17,6 +16,7 @@ mod new_monitors;
 mod overview;
 mod patch;
 mod patch_many;
+mod pending_check;
 mod preview;
 mod prune;
 mod put;
@@ -33,7 +33,7 @@ mod trace;
 mod trial;
 
 use crate::from_stored::FromStored;
-use crate::precondition::{etag, etag_with_state, etag_with_source};
+use crate::precondition::{etag, etag_with_source, etag_with_state};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types as types;

@@ -34,7 +34,8 @@ impl MonitorBatch {
             Some(count) => count,
             None => *self.total_count.insert(monitors::count(tx, caller.organisation).await?),
         };
-        let (id, spec) = create::prepare_monitor(tx, api, caller, validate_draft(draft, None), count).await?;
+        let (id, spec) =
+            create::prepare_monitor(tx, api, caller, validate_draft(draft, None), count).await?;
         self.total_count = Some(count + 1);
         let name = spec.name.clone();
         let changes = Diff::added(&spec);
@@ -60,7 +61,13 @@ impl MonitorBatch {
             specs.push((*id, &*spec));
             let id = id.to_string();
             let changes = std::mem::take(changes);
-            audit_entries.push(AuditEvent { action: "created", kind: "monitor", id, name: &spec.name, changes });
+            audit_entries.push(AuditEvent {
+                action: "created",
+                kind: "monitor",
+                id,
+                name: &spec.name,
+                changes,
+            });
         }
 
         create::insert_prepared(tx, api, caller.organisation, &specs).await?;

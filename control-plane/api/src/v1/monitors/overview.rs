@@ -43,8 +43,10 @@ pub(super) async fn overview(
 
     let ids: Vec<MonitorId> = items.iter().map(|monitor| monitor.id).collect();
     let overviews = states::load_overviews(&mut tx, caller.organisation, &ids, now).await?;
-    let mut states_by_monitor: BTreeMap<MonitorId, types::MonitorRegions> =
-        overviews.into_iter().map(|overview| (overview.monitor_id, FromStored::from_stored(overview))).collect();
+    let mut states_by_monitor: BTreeMap<MonitorId, types::MonitorRegions> = overviews
+        .into_iter()
+        .map(|overview| (overview.monitor_id, FromStored::from_stored(overview)))
+        .collect();
     let items = items.into_iter().filter_map(|monitor| {
         let region_states = states_by_monitor.remove(&monitor.id)?;
         Some(to_response(monitor, region_states))

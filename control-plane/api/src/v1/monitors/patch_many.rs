@@ -5,13 +5,13 @@ use super::put::update_locked;
 use super::wake_background_tasks;
 use crate::caller::Editor;
 use crate::input::JsonBody;
-use crate::limits::{MAX_BULK_ERRORS, BULK_UPDATE_BATCH_SIZE, MAX_BULK_UPDATE_MONITORS};
+use crate::limits::{BULK_UPDATE_BATCH_SIZE, MAX_BULK_ERRORS, MAX_BULK_UPDATE_MONITORS};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_store::monitors;
 use hyperverge_control_store::monitor_search::{self, Filter};
+use hyperverge_control_store::monitors;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -90,7 +90,11 @@ pub(super) async fn patch_many(
         for id in batch {
             let Some(monitor) = monitors::lock(&mut tx, caller.organisation, *id).await? else {
                 let errors = vec![FieldProblem::new("", "there is no such monitor")];
-                response.refused.push(RejectedMonitor { id: id.as_uuid(), name: String::new(), errors });
+                response.refused.push(RejectedMonitor {
+                    id: id.as_uuid(),
+                    name: String::new(),
+                    errors,
+                });
                 continue;
             };
 
@@ -134,7 +138,8 @@ impl MonitorSelector {
             let filter = Filter { labels, ..Filter::default() };
             let limit = i64::try_from(max_monitors + 1).unwrap_or(i64::MAX);
             let mut tx = api.shared.store.read().await?;
-            let matches = monitor_search::list_page(&mut tx, organisation, &filter, "", limit).await?;
+            let matches =
+                monitor_search::list_page(&mut tx, organisation, &filter, "", limit).await?;
             ids = matches.into_iter().map(|monitor| monitor.id).collect();
         }
 
@@ -143,9 +148,12 @@ impl MonitorSelector {
         ids.sort_unstable();
         ids.dedup();
         if ids.len() <= max_monitors {
-Ok(ids)
-} else {
-Err(Problem::invalid_field("select", format!("must be at most {max_monitors} monitors")))
-}
+            Ok(ids)
+        } else {
+            Err(Problem::invalid_field(
+                "select",
+                format!("must be at most {max_monitors} monitors"),
+            ))
+        }
     }
 }

@@ -68,29 +68,38 @@ impl PendingCheck {
             if previous.is_finished {
                 return None;
             }
-            let line = check.wait_for_more(previous.result_count).await.and_then(|(view, progress)| {
-                let line = serde_json::to_string(&view).map_err(Problem::internal)?;
-                Ok((line + "\n", progress))
-            });
+            let line =
+                check.wait_for_more(previous.result_count).await.and_then(|(view, progress)| {
+                    let line = serde_json::to_string(&view).map_err(Problem::internal)?;
+                    Ok((line + "\n", progress))
+                });
             match line {
                 Ok((line, progress)) => Some((Ok(line), (check, progress))),
                 Err(_) => {
                     let finished = CheckProgress { is_finished: true, ..previous };
-                    Some((Err(std::io::Error::other("the answers cannot be read")), (check, finished)))
+                    Some((
+                        Err(std::io::Error::other("the answers cannot be read")),
+                        (check, finished),
+                    ))
                 }
             }
         }))
     }
 
     /// Waits until more than `known_count` results have arrived, or until the check finishes.
-    async fn wait_for_more(&self, known_count: usize) -> Result<(types::Check, CheckProgress), Problem> {
+    async fn wait_for_more(
+        &self,
+        known_count: usize,
+    ) -> Result<(types::Check, CheckProgress), Problem> {
         loop {
             let mut tx = self.api.shared.store.read().await?;
             let responses = trials::list_results(&mut tx, self.organisation, self.id).await?;
             drop(tx);
 
-            let result_count = responses.iter().filter(|response| response.answer.is_some()).count();
-            let is_finished = result_count == responses.len() || self.started_at.elapsed() >= self.timeout;
+            let result_count =
+                responses.iter().filter(|response| response.answer.is_some()).count();
+            let is_finished =
+                result_count == responses.len() || self.started_at.elapsed() >= self.timeout;
             if is_finished || result_count > known_count {
                 let progress = CheckProgress { result_count, is_finished };
                 let mut check = build_check_response(

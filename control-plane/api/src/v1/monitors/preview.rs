@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_store::trials::previews;
 use hyperverge_logging::warn;
 use hyperverge_protocol::limits::MAX_PREVIEW_BYTES;
-use hyperverge_protocol::outcome::{ResponseHeader, Outcome};
+use hyperverge_protocol::outcome::{Outcome, ResponseHeader};
 use hyperverge_protocol::probes::flow::MAX_FLOW_STEPS;
 use hyperverge_protocol::redaction::redact_response;
 use hyperverge_protocol::wire;
@@ -41,7 +41,8 @@ impl PreviewReader {
     ) -> Result<(), Problem> {
         for item in &mut check.items {
             let include_sample = self.include_bodies || item.outcome.is(Outcome::Fail);
-            item.sample = if include_sample { item.sample.as_deref().map(redact_response) } else { None };
+            item.sample =
+                if include_sample { item.sample.as_deref().map(redact_response) } else { None };
         }
         if !is_finished {
             return Ok(());
@@ -54,7 +55,11 @@ impl PreviewReader {
         for item in items {
             let lookup = previews::get(&mut tx, keys, self.organisation, self.id, &item.agent_id);
             if let Some(preview) = lookup.await? {
-                let responses = preview.answers.into_iter().take(MAX_FLOW_STEPS).map(|response| self.convert_response(response));
+                let responses = preview
+                    .answers
+                    .into_iter()
+                    .take(MAX_FLOW_STEPS)
+                    .map(|response| self.convert_response(response));
                 check.preview = Some(types::Preview {
                     region: item.region.clone(),
                     answers: responses.collect(),

@@ -24,15 +24,24 @@ pub(in crate::v1) async fn prune(
 ) -> Result<Vec<PruneOutcome>, Problem> {
     let locked = monitors::lock_all(tx, caller.organisation, ids).await?;
     let dependencies = references::load_dependencies(tx, caller.organisation).await?;
-    let required = find_required_monitors(&dependencies, locked.iter().map(|(_, name)| name.as_str()).collect());
+    let required = find_required_monitors(
+        &dependencies,
+        locked.iter().map(|(_, name)| name.as_str()).collect(),
+    );
     let outcomes = locked.into_iter().map(|(id, name)| {
-        let error = required.get(name.as_str()).map(|dependents| has_dependents_error(dependents.iter().copied()));
+        let error = required
+            .get(name.as_str())
+            .map(|dependents| has_dependents_error(dependents.iter().copied()));
         PruneOutcome { id, name, error }
     });
     let outcomes: Vec<PruneOutcome> = outcomes.collect();
 
     for batch in outcomes.chunks(APPLY_BATCH_SIZE) {
-        let ids = batch.iter().filter(|outcome| outcome.error.is_none()).map(|outcome| outcome.id).collect();
+        let ids = batch
+            .iter()
+            .filter(|outcome| outcome.error.is_none())
+            .map(|outcome| outcome.id)
+            .collect();
         let batch = monitors::get_many(tx, caller.organisation, ids).await?;
         delete_many(tx, &caller, &batch).await?;
     }

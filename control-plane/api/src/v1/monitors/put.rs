@@ -1,7 +1,10 @@
 //! `PUT /monitors/{id}`: replaces a monitor.
 
 use super::rename::PendingRename;
-use super::{capabilities, heartbeat, validate_draft, map_name_conflict, references, secrets, wake_background_tasks};
+use super::{
+    capabilities, heartbeat, map_name_conflict, references, secrets, validate_draft,
+    wake_background_tasks,
+};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::{Id, JsonBody};
@@ -148,7 +151,8 @@ pub(super) async fn update_locked(
 
     let id = id.to_string();
     let name = &monitor.spec.name;
-    let entry = AuditEvent { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
+    let entry =
+        AuditEvent { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
     audit::record(tx, &caller, entry).await?;
     let warnings = capabilities::collect_warnings(tx, organisation, &monitor.spec).await?;
     Ok(UpdateOutcome { monitor, warnings, is_changed: true, changes })

@@ -63,11 +63,15 @@ impl Referrers {
                 SuppressionKind::Silence => "silence",
                 SuppressionKind::Maintenance => "maintenance-window",
             };
-            (new_reference(kind, suppression.id, suppression.text), suppression.matchers.monitors.into_iter().collect())
+            (
+                new_reference(kind, suppression.id, suppression.text),
+                suppression.matchers.monitors.into_iter().collect(),
+            )
         });
 
         let mut referrers = Self(pages.chain(suppressions).collect());
-        referrers.add::<ObjectiveSpec>("objective", definitions::find(tx, organisation, name).await?);
+        referrers
+            .add::<ObjectiveSpec>("objective", definitions::find(tx, organisation, name).await?);
         referrers.add::<ScheduleSpec>(
             "report-schedule",
             definitions::find(tx, organisation, name).await?,

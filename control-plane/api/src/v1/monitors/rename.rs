@@ -59,13 +59,18 @@ impl PendingRename {
 
     /// Updates all references to the monitor. `ctx.now` must be the timestamp of the monitor's new
     /// revision.
-    pub(super) async fn update_references(self, ctx: &mut Context<'_>, keys: &Keys) -> Result<(), Problem> {
+    pub(super) async fn update_references(
+        self,
+        ctx: &mut Context<'_>,
+        keys: &Keys,
+    ) -> Result<(), Problem> {
         let organisation = ctx.caller.organisation;
         let names = (&*self.from, &*self.to);
         for dependent in &self.dependents {
             self.update_dependent(ctx, keys, dependent).await?;
         }
-        let candidates = references::find_candidates(ctx.tx, organisation, Some(&self.from), ctx.now).await?;
+        let candidates =
+            references::find_candidates(ctx.tx, organisation, Some(&self.from), ctx.now).await?;
         for row in &candidates.suppressions {
             self.update_suppression(ctx, row).await?;
         }
@@ -100,7 +105,8 @@ impl PendingRename {
 
         let changes =
             Diff::between(&Field::DependsOn(&before), &Field::DependsOn(&spec.depends_on));
-        let entry = AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
+        let entry =
+            AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
         Ok(audit::record(ctx.tx, &ctx.caller, entry).await?)
     }
 
@@ -111,7 +117,8 @@ impl PendingRename {
     ) -> Result<(), Problem> {
         let is_silence = candidate.suppression.kind == SuppressionKind::Silence;
         let table = if is_silence { &SILENCES } else { &MAINTENANCE_WINDOWS };
-        let Some(before) = table.lock(ctx.tx, ctx.caller.organisation, candidate.id()).await? else {
+        let Some(before) = table.lock(ctx.tx, ctx.caller.organisation, candidate.id()).await?
+        else {
             return Ok(());
         };
 
@@ -123,13 +130,17 @@ impl PendingRename {
             return Ok(());
         }
         if is_silence {
-resource::save_revision::<types::Silence>(ctx, before, row).await.map(drop)
-} else {
-resource::save_revision::<types::MaintenanceWindow>(ctx, before, row).await.map(drop)
-}
+            resource::save_revision::<types::Silence>(ctx, before, row).await.map(drop)
+        } else {
+            resource::save_revision::<types::MaintenanceWindow>(ctx, before, row).await.map(drop)
+        }
     }
 
-    async fn update_status_page(&self, ctx: &mut Context<'_>, id: StatusPageId) -> Result<(), Problem> {
+    async fn update_status_page(
+        &self,
+        ctx: &mut Context<'_>,
+        id: StatusPageId,
+    ) -> Result<(), Problem> {
         let Some(before) = STATUS_PAGES.lock(ctx.tx, ctx.caller.organisation, id).await? else {
             return Ok(());
         };

@@ -40,10 +40,12 @@ pub(in crate::v1) async fn rename_in_monitors(
 
         let before = names_mut(&mut spec).clone();
         replace_name(names_mut(&mut spec), from, to);
-        let changes = Diff::between(&audit_field(&before), &audit_field(names_mut(&mut spec).as_slice()));
+        let changes =
+            Diff::between(&audit_field(&before), &audit_field(names_mut(&mut spec).as_slice()));
         let revision = monitor.revision + 1;
         monitors::replace(ctx.tx, keys, organisation, *id, revision, &spec, ctx.now).await?;
-        let entry = AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
+        let entry =
+            AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
         audit::record(ctx.tx, &ctx.caller, entry).await?;
     }
     Ok(())

@@ -1,7 +1,7 @@
 //! `GET /monitors/{id}/results`.
 
 use super::egress::blocked_destination;
-use super::region_states::{phases_in_millis, decode_details};
+use super::region_states::{decode_details, phases_in_millis};
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};
@@ -61,7 +61,8 @@ impl ResultsQuery {
 }
 
 fn parse_outcomes(list: &str) -> Result<OutcomeSet, Problem> {
-    const ERROR_MESSAGE: &str = "must be ok, degraded, fail, policy or unsupported, or a list with commas";
+    const ERROR_MESSAGE: &str =
+        "must be ok, degraded, fail, policy or unsupported, or a list with commas";
     let parse_outcome = |name: &str| match name.trim().to_ascii_lowercase().as_str() {
         "ok" => Ok(Outcome::Ok),
         "degraded" => Ok(Outcome::Degraded),
@@ -105,11 +106,7 @@ pub(super) async fn results(
 
 fn encode_cursor(position: Position) -> String {
     let Position { due, region_id, burst_id, burst_index } = position;
-    format!(
-        "{due}.{}.{}.{burst_index}",
-        region_id.as_uuid().simple(),
-        burst_id.as_uuid().simple()
-    )
+    format!("{due}.{}.{}.{burst_index}", region_id.as_uuid().simple(), burst_id.as_uuid().simple())
 }
 
 fn decode_cursor(cursor: &str) -> Result<Position, Problem> {
@@ -123,7 +120,9 @@ fn decode_cursor(cursor: &str) -> Result<Position, Problem> {
             burst_index: burst_index.parse().ok()?,
         })
     };
-    parse().ok_or_else(|| Problem::invalid_field("cursor", "must be the next_cursor of the previous page"))
+    parse().ok_or_else(|| {
+        Problem::invalid_field("cursor", "must be the next_cursor of the previous page")
+    })
 }
 
 /// Loads a monitor's current `trace_url`. Old results also use the current URL, so their links keep

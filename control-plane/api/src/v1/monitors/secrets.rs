@@ -6,7 +6,7 @@ use hyperverge_control_base::spec_validation;
 use hyperverge_control_core::ids::{MonitorId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::named::{
-    NamedSecrets, substitute_monitor_secrets, monitor_references, admin_required_error,
+    NamedSecrets, admin_required_error, monitor_references, substitute_monitor_secrets,
 };
 use hyperverge_control_store::Tx;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -43,10 +43,18 @@ pub(super) async fn resolve_with_overrides(
     let previous_references = stored.map(|(id, spec)| (id, monitor_references(spec)));
     let (overridden, stored_references) =
         monitor_references(spec).into_iter().partition(|(_, name)| overrides.contains_key(name));
-    let ResolvedSecrets { ids, mut secrets, problems } =
-        load_referenced_secrets(tx, &api.shared.keys, caller.organisation, &stored_references, previous_references).await?;
+    let ResolvedSecrets { ids, mut secrets, problems } = load_referenced_secrets(
+        tx,
+        &api.shared.keys,
+        caller.organisation,
+        &stored_references,
+        previous_references,
+    )
+    .await?;
     secrets.extend(
-        overridden.into_iter().filter_map(|(_, name)| Some((name.clone(), overrides.get(&name)?.clone()))),
+        overridden
+            .into_iter()
+            .filter_map(|(_, name)| Some((name.clone(), overrides.get(&name)?.clone()))),
     );
 
     if !problems.is_empty() {

@@ -154,7 +154,10 @@ impl SeriesQuery {
     pub(super) fn time_buckets(&self, now: Timestamp) -> Result<TimeBuckets, Problem> {
         let max_points = self.points.unwrap_or(288);
         if !(1..=MAX_CHART_POINTS).contains(&max_points) {
-            return Err(Problem::invalid_field("points", format!("must be 1 to {MAX_CHART_POINTS}")));
+            return Err(Problem::invalid_field(
+                "points",
+                format!("must be 1 to {MAX_CHART_POINTS}"),
+            ));
         }
 
         let to = self.to.map_or(now, |to| Timestamp::from(to).min(now));

@@ -4,7 +4,7 @@ use super::trial::{MINUTE, millis};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::Id;
-use crate::limits::{TRACE_ORDER_TIMEOUT, MAX_TRACEROUTES_PER_MINUTE, TRIAL_POLL_INTERVAL};
+use crate::limits::{MAX_TRACEROUTES_PER_MINUTE, TRACE_ORDER_TIMEOUT, TRIAL_POLL_INTERVAL};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -63,11 +63,14 @@ async fn request_traceroutes(
 
     let request_id = clock::new_id();
     let now = tx.now().await?;
-    if traces::count_requests(&mut tx, organisation, now - millis(MINUTE)).await? >= MAX_TRACEROUTES_PER_MINUTE {
+    if traces::count_requests(&mut tx, organisation, now - millis(MINUTE)).await?
+        >= MAX_TRACEROUTES_PER_MINUTE
+    {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 
-    let Some(sources) = traces::load_sources(&mut tx, organisation, vec![id]).await?.remove(&id) else {
+    let Some(sources) = traces::load_sources(&mut tx, organisation, vec![id]).await?.remove(&id)
+    else {
         return Err(Problem::conflict(
             "no region has checked the monitor since its last change, so its address is unknown",
         ));

@@ -3,12 +3,12 @@
 //! A scheduler signs the request, and the gateway that holds the agent's session forwards it. This
 //! lets any API process reach any agent.
 
-use super::pending_check::{PendingCheck, NDJSON_CONTENT_TYPE, missing_region, accepts_ndjson};
+use super::pending_check::{NDJSON_CONTENT_TYPE, PendingCheck, accepts_ndjson, missing_region};
 use super::preview::{PreviewQuery, PreviewReader};
-use super::{validate_draft, references, secrets};
+use super::{references, secrets, validate_draft};
 use crate::caller::Editor;
 use crate::input::{JsonBody, Params};
-use crate::limits::{TRIAL_GRACE_PERIOD, MAX_TRIALS_PER_MINUTE};
+use crate::limits::{MAX_TRIALS_PER_MINUTE, TRIAL_GRACE_PERIOD};
 use crate::{Api, Problem, returned};
 use axum::Json;
 use axum::extract::State;
@@ -68,12 +68,17 @@ pub(super) async fn check(
     // only admins may see response bodies.
     let include_bodies = spec == submitted_spec || caller.role >= Role::Admin;
     if spec.kind == Kind::Heartbeat {
-        return Err(Problem::invalid_field("kind", "must not be heartbeat: agents do not check jobs"));
+        return Err(Problem::invalid_field(
+            "kind",
+            "must not be heartbeat: agents do not check jobs",
+        ));
     }
 
     let now = tx.now().await?;
     let minute = millis(MINUTE);
-    if trials::count_recent_by_user(&mut tx, organisation, caller.user, now - minute).await? >= MAX_TRIALS_PER_MINUTE {
+    if trials::count_recent_by_user(&mut tx, organisation, caller.user, now - minute).await?
+        >= MAX_TRIALS_PER_MINUTE
+    {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 
@@ -114,7 +119,9 @@ pub(super) async fn check(
         preview,
     };
     if is_streaming {
-        return Ok(([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], pending.into_ndjson_stream()).into_response());
+        return Ok(
+            ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], pending.into_ndjson_stream()).into_response()
+        );
     }
     Ok(Json(pending.wait_for_all().await?).into_response())
 }
@@ -130,7 +137,8 @@ pub(super) fn select_agents(
     let mut missing = Vec::new();
     let matching_regions = fleet.regions.iter().filter(|region| monitor.runs_in(region));
     let explicit_regions = spec.regions.iter().filter(|_| !spec.runs_in_all_regions());
-    let regions: BTreeSet<&String> = matching_regions.map(|region| &region.name).chain(explicit_regions).collect();
+    let regions: BTreeSet<&String> =
+        matching_regions.map(|region| &region.name).chain(explicit_regions).collect();
 
     for name in regions {
         let region = fleet.regions.iter().find(|region| region.name == *name);
@@ -140,12 +148,19 @@ pub(super) fn select_agents(
         // Prefer trusted agents that have all required capabilities.
         let candidates = online.map(|agent| {
             let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
-            let missing_capability = monitor.missing_capabilities(&capabilities).next().map(ToOwned::to_owned);
+            let missing_capability =
+                monitor.missing_capabilities(&capabilities).next().map(ToOwned::to_owned);
             let is_outdated = !capabilities.contains(TRIAL_CAPABILITY);
-            (missing_capability.or_else(|| is_outdated.then(|| TRIAL_CAPABILITY.to_owned())), agent.distrusted, agent)
+            (
+                missing_capability.or_else(|| is_outdated.then(|| TRIAL_CAPABILITY.to_owned())),
+                agent.distrusted,
+                agent,
+            )
         });
 
-        match candidates.min_by_key(|(missing_capability, distrusted, _)| (missing_capability.clone(), *distrusted)) {
+        match candidates.min_by_key(|(missing_capability, distrusted, _)| {
+            (missing_capability.clone(), *distrusted)
+        }) {
             Some((None, _, agent)) => agents.push((name.clone(), agent.id.clone())),
             Some((Some(capability), ..)) if capability == TRIAL_CAPABILITY => {
                 missing.push(missing_region(
@@ -154,8 +169,10 @@ pub(super) fn select_agents(
                 ));
             }
             Some((Some(capability), ..)) => {
-                missing
-                    .push(missing_region(name.clone(), format!("its agents lack the capability {capability}")));
+                missing.push(missing_region(
+                    name.clone(),
+                    format!("its agents lack the capability {capability}"),
+                ));
             }
             None => missing.push(missing_region(name.clone(), "it has no agent online")),
         }

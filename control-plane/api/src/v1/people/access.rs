@@ -26,8 +26,11 @@ pub(super) async fn access(
     let user = users::get(&mut tx, organisation, id).await?;
     let user = user.ok_or_else(|| Problem::not_found("person"))?;
     let mut tokens = store::api_tokens::list(&mut tx, organisation).await?;
-    tokens.retain(|token| token.person_id == id && token.expires_at.is_none_or(|expiry| expiry > now));
-    let IssuedCredentials { invitations, enrollment_tokens } = access::issued_credentials(&mut tx, &user).await?;
+    tokens.retain(|token| {
+        token.person_id == id && token.expires_at.is_none_or(|expiry| expiry > now)
+    });
+    let IssuedCredentials { invitations, enrollment_tokens } =
+        access::issued_credentials(&mut tx, &user).await?;
     Ok(Json(types::PersonAccess {
         sessions: login_sessions::list_for_user(&mut tx, organisation, id, now).await?.len(),
         api_tokens: api_tokens::to_responses(&mut tx, organisation, tokens).await?,

@@ -1,6 +1,6 @@
 //! `PATCH /people/{id}`: changes a user's role.
 
-use super::{load_managed_user, ensure_not_last_owner};
+use super::{ensure_not_last_owner, load_managed_user};
 use crate::caller::Admin;
 use crate::input::{Id, JsonBody};
 use crate::{Api, Problem};

@@ -37,7 +37,9 @@ pub(super) async fn invite(
     }
     let pending_count = links::list_invitations(&mut tx, organisation, now).await?.len();
     if accounts::count(&mut tx, organisation).await? + pending_count >= MAX_USERS {
-        return Err(Problem::conflict(format!("an organisation may have at most {MAX_USERS} people")));
+        return Err(Problem::conflict(format!(
+            "an organisation may have at most {MAX_USERS} people"
+        )));
     }
 
     let (token, hash) = opaque::LINK.generate(&mut hyperverge_control_base::clock::rng());
@@ -51,17 +53,19 @@ pub(super) async fn invite(
     };
     links::replace(&mut tx, INVITATION, &link, hash).await?;
     let changes = Diff::added(&Field::Role(role));
-    let entry = AuditEvent { action: "invited", kind: "person", id: String::new(), name: &email, changes };
+    let entry =
+        AuditEvent { action: "invited", kind: "person", id: String::new(), name: &email, changes };
     audit::record(&mut tx, &caller, entry).await?;
 
     let organisation_name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();
-    let inviter = links::creator_email(&mut tx, &link).await?.unwrap_or_else(|| "An admin".to_owned());
+    let inviter =
+        links::creator_email(&mut tx, &link).await?.unwrap_or_else(|| "An admin".to_owned());
     let settings = api.shared.settings();
     let next_step = if methods::allows_passwords(&mut tx, &settings.oidc, organisation).await? {
-"choose a password"
-} else {
-"sign in with the account of your company"
-};
+        "choose a password"
+    } else {
+        "sign in with the account of your company"
+    };
     tx.commit().await?;
 
     let path = format!("/ui/join#{token}");
@@ -101,7 +105,8 @@ pub(super) async fn withdraw(
     if !links::delete(&mut tx, caller.organisation, INVITATION, &email).await? {
         return Err(Problem::not_found("invitation"));
     }
-    audit::record_action(&mut tx, &caller, "withdrew the invitation of", ("person", "", &email)).await?;
+    audit::record_action(&mut tx, &caller, "withdrew the invitation of", ("person", "", &email))
+        .await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

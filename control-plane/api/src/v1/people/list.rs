@@ -37,9 +37,7 @@ pub(super) async fn list(
         let sso_status = match confirmed_at {
             _ if account.is_suspended => types::SsoStatus::Suspended,
             Some(at) if now - at < SSO_CONFIRMATION_TTL => types::SsoStatus::Confirmed,
-            _ if identity.is_some() || has_provider && may_use_sso => {
-                types::SsoStatus::Unconfirmed
-            }
+            _ if identity.is_some() || has_provider && may_use_sso => types::SsoStatus::Unconfirmed,
             _ => types::SsoStatus::Local,
         };
         types::Member {

@@ -77,7 +77,11 @@ impl VerifiedAdmin {
 /// Loads a user, checking that the caller is allowed to manage them.
 ///
 /// Locks the organisation, so that concurrent changes can't leave it without an owner.
-async fn load_managed_user(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<(VerifiedAdmin, User), Problem> {
+async fn load_managed_user(
+    tx: &mut Tx,
+    caller: &Caller,
+    id: UserId,
+) -> Result<(VerifiedAdmin, User), Problem> {
     let admin = VerifiedAdmin::lock(tx, caller).await?;
     let user = users::get(tx, caller.organisation, id).await?;
     let user = user.ok_or_else(|| Problem::not_found("person"))?;
@@ -87,13 +91,17 @@ async fn load_managed_user(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<(
 
 /// Like [`load_managed_user`], but rejects the caller's own account, because users must enter their
 /// password to change their own sign-in methods.
-async fn load_other_managed_user(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<User, Problem> {
+async fn load_other_managed_user(
+    tx: &mut Tx,
+    caller: &Caller,
+    id: UserId,
+) -> Result<User, Problem> {
     let (admin, user) = load_managed_user(tx, caller, id).await?;
     if admin.user_id == id {
-Err(Problem::forbidden("change your own account under Settings, or ask another admin"))
-} else {
-Ok(user)
-}
+        Err(Problem::forbidden("change your own account under Settings, or ask another admin"))
+    } else {
+        Ok(user)
+    }
 }
 
 async fn ensure_not_last_owner(tx: &mut Tx, user: &User) -> Result<(), Problem> {

@@ -29,7 +29,8 @@ pub(super) async fn link(
     let mut tx = api.shared.store.begin().await?;
     let user = load_other_managed_user(&mut tx, &caller, id).await?;
     require_provider(&mut tx, settings, &caller).await?;
-    let link_result = oidc::link_subject(&mut tx, settings, &(&caller).into(), &user, &subject).await?;
+    let link_result =
+        oidc::link_subject(&mut tx, settings, &(&caller).into(), &user, &subject).await?;
     let email = link_result.map_err(|problem| Problem::invalid(vec![problem]))?;
     tx.commit().await?;
     email.into_iter().for_each(|email| spawn_account_email(&api.shared, email));
@@ -54,7 +55,8 @@ pub(super) async fn unlink(
     access::end_sessions(&mut tx, &user, None).await?;
     access::resume(&mut tx, &user).await?;
     let audit_target = ("person", id, user.email.as_str());
-    audit::record_action(&mut tx, &caller, "unlinked the sign-in provider from", audit_target).await?;
+    audit::record_action(&mut tx, &caller, "unlinked the sign-in provider from", audit_target)
+        .await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -66,8 +68,8 @@ pub(in crate::v1) async fn require_provider(
     caller: &Caller,
 ) -> Result<(), Problem> {
     if methods::has_provider(tx, settings, caller.organisation).await? {
-Ok(())
-} else {
-Err(Problem::conflict("this organisation has no sign-in provider"))
-}
+        Ok(())
+    } else {
+        Err(Problem::conflict("this organisation has no sign-in provider"))
+    }
 }

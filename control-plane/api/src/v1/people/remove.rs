@@ -1,6 +1,6 @@
 //! `DELETE /people/{id}`.
 
-use super::{load_managed_user, ensure_not_last_owner};
+use super::{ensure_not_last_owner, load_managed_user};
 use crate::caller::Admin;
 use crate::input::Id;
 use crate::{Api, Problem};

@@ -29,14 +29,22 @@ pub(super) async fn reset(
 
     second_factors::remove(&mut tx, user.organisation, id).await?;
     access::end_sessions(&mut tx, &user, None).await?;
-    audit::record_action(&mut tx, &caller, "reset the second factor of", ("person", id, &user.email))
-        .await?;
+    audit::record_action(
+        &mut tx,
+        &caller,
+        "reset the second factor of",
+        ("person", id, &user.email),
+    )
+    .await?;
     tx.commit().await?;
 
     let message = "An admin removed the second factor of your account. Sign in with your password, and \
                 set up a new one under Settings.";
-    let email =
-        AccountEmail::security_notice(&user, "Your second factor for HyperVerge was reset", message);
+    let email = AccountEmail::security_notice(
+        &user,
+        "Your second factor for HyperVerge was reset",
+        message,
+    );
     spawn_account_email(&api.shared, email);
     Ok(StatusCode::NO_CONTENT)
 }

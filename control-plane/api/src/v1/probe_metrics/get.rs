@@ -9,7 +9,9 @@ use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::probe_metrics::{Gauge, LatestProbeResult, ProbeSample, encode_samples};
+use hyperverge_control_core::probe_metrics::{
+    Gauge, LatestProbeResult, ProbeSample, encode_samples,
+};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::results::{self, CurrentResult};
@@ -38,13 +40,13 @@ pub(super) async fn get(
 ) -> Result<Response, Problem> {
     let permit = SCRAPE_PERMITS.acquire().await.map_err(Problem::internal)?;
     let (readings, gauges) = collect_metrics(&api, organisation).await?;
-    let chunks = stream::iter(encode_samples(readings).chain(gauges.into_iter().map(|gauge| gauge.text))).map(
-        move |chunk| {
-            // Hold the permit until the response has been fully sent or cancelled.
-            let _permit = &permit;
-            Ok::<_, Infallible>(chunk)
-        },
-    );
+    let chunks =
+        stream::iter(encode_samples(readings).chain(gauges.into_iter().map(|gauge| gauge.text)))
+            .map(move |chunk| {
+                // Hold the permit until the response has been fully sent or cancelled.
+                let _permit = &permit;
+                Ok::<_, Infallible>(chunk)
+            });
     let headers = [
         (CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8"),
         // Disable caching, because computing an ETag would require buffering the whole response.
@@ -72,7 +74,8 @@ async fn collect_metrics(
         let results = results::load_current(&mut tx, organisation, ids).await?;
 
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
-            let base_labels = [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];
+            let base_labels =
+                [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];
             info.add_info(&base_labels, &monitor.spec.labels);
             let regions =
                 results.range((monitor.id, RegionId::nil())..=(monitor.id, RegionId::max()));

@@ -10,11 +10,17 @@ use hyperverge_control_store::{StoreError, Tx, definitions};
 type BudgetValueFn = fn(&ErrorBudget) -> Option<f64>;
 
 const BUDGET_GAUGES: [(&str, &str, BudgetValueFn); 3] = [
-    ("probe_objective_achieved_ratio", "Share of good time in the window.", |budget| budget.achieved),
-    ("probe_objective_budget_left_ratio", "Share of the error budget that is left.", |budget| budget.left),
-    ("probe_objective_budget_left_seconds", "Bad time that the error budget still allows.", |budget| {
-        budget.left.map(|_| budget.allowed_seconds - budget.bad_seconds)
+    ("probe_objective_achieved_ratio", "Share of good time in the window.", |budget| {
+        budget.achieved
     }),
+    ("probe_objective_budget_left_ratio", "Share of the error budget that is left.", |budget| {
+        budget.left
+    }),
+    (
+        "probe_objective_budget_left_seconds",
+        "Bad time that the error budget still allows.",
+        |budget| budget.left.map(|_| budget.allowed_seconds - budget.bad_seconds),
+    ),
 ];
 
 /// Builds the gauges for an organisation's SLOs. SLOs without data only export the target and info
@@ -29,13 +35,18 @@ pub(super) async fn collect_gauges(
     let mut info =
         Gauge::new("probe_objective_info", "An objective, with the labels that it selects.");
     let mut target = Gauge::new("probe_objective_target_ratio", "Share of time that must be good.");
-    let mut burn_rate = Gauge::new("probe_objective_burn_rate", "At 1, the error budget lasts exactly.");
-    let mut budget_gauges = BUDGET_GAUGES.map(|(name, help, value_fn)| (Gauge::new(name, help), value_fn));
+    let mut burn_rate =
+        Gauge::new("probe_objective_burn_rate", "At 1, the error budget lasts exactly.");
+    let mut budget_gauges =
+        BUDGET_GAUGES.map(|(name, help, value_fn)| (Gauge::new(name, help), value_fn));
 
     for StoredObjective { id, spec, .. } in &slos {
         let name_label = ("objective", spec.name.as_str());
         let kind = if spec.latency.is_some() { "latency" } else { "availability" };
-        info.add_info(&[name_label, ("kind", kind), ("period", &String::from(spec.window))], &spec.labels);
+        info.add_info(
+            &[name_label, ("kind", kind), ("period", &String::from(spec.window))],
+            &spec.labels,
+        );
         target.add(&[name_label], spec.target.fraction());
         let Some(state) = states.get(id) else { continue };
         for (gauge, value_fn) in &mut budget_gauges {

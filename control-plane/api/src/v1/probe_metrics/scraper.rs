@@ -3,7 +3,7 @@
 
 use crate::caller::Viewer;
 use crate::client::ClientNetwork;
-use crate::v1::auth::{password_block_reason, authenticate_user};
+use crate::v1::auth::{authenticate_user, password_block_reason};
 use crate::{Api, Problem};
 use axum::extract::FromRequestParts;
 use http::request::Parts;
@@ -33,7 +33,11 @@ impl FromRequestParts<Api> for Scraper {
 }
 
 /// Authenticates a user, skipping password verification if the same password was recently accepted.
-async fn authenticate(api: &Api, network: Network, credentials: Credentials) -> Result<User, Problem> {
+async fn authenticate(
+    api: &Api,
+    network: Network,
+    credentials: Credentials,
+) -> Result<User, Problem> {
     let email = email::normalise(&credentials.email).unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
     let account = users::find_by_email(&mut tx, &email).await?;

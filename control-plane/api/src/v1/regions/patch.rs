@@ -58,18 +58,33 @@ pub(super) async fn patch(
         }
         let referrers = monitors::referencing_region(&mut tx, organisation, &before.name).await?;
         let mut ctx = Context { tx: &mut tx, caller, now };
-        rename_in_monitors(&mut ctx, &api.shared.keys, &referrers, REGIONS_FIELD, (&before.name, &after.name))
-            .await?;
-        crate::v1::status_pages::propagate_region_rename(&mut tx, caller, (&before.name, &after.name))
-            .await?;
+        rename_in_monitors(
+            &mut ctx,
+            &api.shared.keys,
+            &referrers,
+            REGIONS_FIELD,
+            (&before.name, &after.name),
+        )
+        .await?;
+        crate::v1::status_pages::propagate_region_rename(
+            &mut tx,
+            caller,
+            (&before.name, &after.name),
+        )
+        .await?;
         regions::rename(&mut tx, organisation, &before, &after.name, now).await?;
     }
 
     let [old, new] = [&before, &after]
         .map(|region| [Field::Name(&region.name), Field::Private(region.is_private)]);
     let changes = Diff::between(&old, &new);
-    let entry =
-        AuditEvent { action: "changed", kind: "region", id: id.to_string(), name: &after.name, changes };
+    let entry = AuditEvent {
+        action: "changed",
+        kind: "region",
+        id: id.to_string(),
+        name: &after.name,
+        changes,
+    };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
     api.shared.wake.planner.notify_one();

@@ -32,7 +32,8 @@ pub(super) async fn retire(
     }
 
     let referrers = monitors::referencing_region(&mut tx, organisation, &region.name).await?;
-    let monitor_names: Vec<String> = referrers.into_iter().take(MAX_NAMES_IN_ERROR).map(|(_, name)| name).collect();
+    let monitor_names: Vec<String> =
+        referrers.into_iter().take(MAX_NAMES_IN_ERROR).map(|(_, name)| name).collect();
     if !monitor_names.is_empty() {
         return Err(Problem::conflict(format!("monitors name it: {}", monitor_names.join(", "))));
     }

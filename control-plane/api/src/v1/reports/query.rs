@@ -62,7 +62,9 @@ impl ReportQuery {
         let table = named::parse_choice("table", self.table.as_deref(), &CsvTable::ALL)?;
         let csv = Format::Csv(table.unwrap_or(CsvTable::Monitors));
         let formats = [("json", Format::Json), ("html", Format::Html), ("csv", csv)];
-        match named::parse_choice("format", self.format.as_deref(), &formats)?.unwrap_or(Format::Json) {
+        match named::parse_choice("format", self.format.as_deref(), &formats)?
+            .unwrap_or(Format::Json)
+        {
             Format::Json | Format::Html if table.is_some() => {
                 Err(Problem::invalid_field("table", "needs the format csv"))
             }
@@ -74,7 +76,8 @@ impl ReportQuery {
         let non_empty = |param: &Option<String>| {
             param.as_deref().map(str::trim).filter(|value| !value.is_empty()).map(str::to_owned)
         };
-        let labels = self.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
+        let labels =
+            self.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
         let label_count = labels.len();
         let calendar = Calendar::new(self.time_zone.as_deref());
         let names = self.monitor.iter().flat_map(|names| names.split(','));
@@ -101,13 +104,21 @@ impl ReportQuery {
 
         let mut problems = request.selection().validate();
         problems.extend(self.time_zone.as_deref().and_then(validate_time_zone));
-        problems
-            .extend(request.title.iter().filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)));
+        problems.extend(
+            request
+                .title
+                .iter()
+                .filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)),
+        );
         if problems.is_empty() { Ok(request) } else { Err(Problem::invalid(problems)) }
     }
 
     /// Resolves the reporting period, clamping its end to `now`.
-    fn resolve_period(&self, calendar: &Calendar, now: Timestamp) -> Result<Range<Timestamp>, Problem> {
+    fn resolve_period(
+        &self,
+        calendar: &Calendar,
+        now: Timestamp,
+    ) -> Result<Range<Timestamp>, Problem> {
         let parse_time = |field: &str, text: &str| {
             let message = "must be a date or a time, such as 2026-03-01 or 2026-03-01 12:00";
             let literal_now = text.trim().eq_ignore_ascii_case("now").then_some(now);
@@ -121,26 +132,36 @@ impl ReportQuery {
             (None, None, None) => ("month", calendar.previous_period(CalendarUnit::Month, now)),
             (Some(month), None, None) => {
                 let first_day = timestamp::parse_in(&format!("{}-01", month.trim()), calendar);
-                let first_day = first_day
-                    .ok_or_else(|| Problem::invalid_field("month", "must be a month such as 2026-03"))?;
+                let first_day = first_day.ok_or_else(|| {
+                    Problem::invalid_field("month", "must be a month such as 2026-03")
+                })?;
                 ("month", calendar.period(CalendarUnit::Month, Timestamp::from_millis(first_day)))
             }
             (Some(_), ..) => {
                 return Err(Problem::invalid_field("month", "cannot be used with `from` or `to`"));
             }
-            (None, None, Some(_)) => return Err(Problem::invalid_field("from", "is needed with `to`")),
+            (None, None, Some(_)) => {
+                return Err(Problem::invalid_field("from", "is needed with `to`"));
+            }
             (None, Some(from), None) => ("from", parse_time("from", from)?..now),
-            (None, Some(from), Some(to)) => ("from", parse_time("from", from)?..parse_time("to", to)?),
+            (None, Some(from), Some(to)) => {
+                ("from", parse_time("from", from)?..parse_time("to", to)?)
+            }
         };
 
         match period.start..period.end.min(now) {
-            _ if period.start >= now => Err(Problem::invalid_field(field, "must not be in the future")),
+            _ if period.start >= now => {
+                Err(Problem::invalid_field(field, "must not be in the future"))
+            }
             clamped if clamped.is_empty() => Err(Problem::invalid_field(
                 "to",
                 "must be after `from`; it is the first moment that is left out",
             )),
             clamped if clamped.end - clamped.start > MAX_UPTIME_DAYS * DAY => {
-                Err(Problem::invalid_field("from", format!("must be within {MAX_UPTIME_DAYS} days of `to`")))
+                Err(Problem::invalid_field(
+                    "from",
+                    format!("must be within {MAX_UPTIME_DAYS} days of `to`"),
+                ))
             }
             clamped => Ok(clamped),
         }

@@ -21,7 +21,7 @@ use hyperverge_control_core::ids::RouteId;
 use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
 use hyperverge_control_core::notification::limits::MAX_ESCALATION_STEPS;
-use hyperverge_control_core::notification::route::{RouteMatcher, Route};
+use hyperverge_control_core::notification::route::{Route, RouteMatcher};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
@@ -139,13 +139,17 @@ impl CrudResource for types::Route {
         for (field, names) in lists {
             for index in channels::lock_by_names(ctx.tx, ctx.caller.organisation, names).await? {
                 let field = format!("{field}[{index}]");
-                reference_errors.push(FieldProblem::new(field, "names a channel that does not exist"));
+                reference_errors
+                    .push(FieldProblem::new(field, "names a channel that does not exist"));
             }
         }
         Ok(merge_problems(row.route.validate(), reference_errors))
     }
 
-    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {
+    async fn from_rows(
+        ctx: &mut Context<'_>,
+        rows: Vec<StoredRoute>,
+    ) -> Result<Vec<Self>, StoreError> {
         let owners = ctx.load_sources("Route", &rows).await?;
         let to_response = |stored: StoredRoute| Self {
             id: stored.id.as_uuid(),
@@ -224,7 +228,8 @@ async fn put(
         escalate: Some(route.escalate),
         hours: Some(route.hours),
     });
-    resource::update::<types::Route>(&api, caller, id, &preconditions, (body_revision, change)).await
+    resource::update::<types::Route>(&api, caller, id, &preconditions, (body_revision, change))
+        .await
 }
 
 /// Updates a route.
@@ -297,7 +302,8 @@ impl ManagedResource for Routes {
         let change_body = JsonBody(desired.to_string().into());
         let parse_new = || body.parse_create(&returned::ROUTE);
         let parse_change = |id| Ok(change_body.parse_update(&returned::ROUTE, id)?.1);
-        resource::upsert::<types::Route>((tx, caller), name, existing, (parse_new, parse_change)).await
+        resource::upsert::<types::Route>((tx, caller), name, existing, (parse_new, parse_change))
+            .await
     }
 
     async fn delete(tx: &mut Tx, caller: Caller, id: RouteId) -> Result<Option<String>, Problem> {

@@ -13,7 +13,9 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::check_labels;
 use hyperverge_control_core::notification::has_labels;
-use hyperverge_control_core::notification::route::{IncidentAttributes, Recipients, Route, select_recipients};
+use hyperverge_control_core::notification::route::{
+    IncidentAttributes, Recipients, Route, select_recipients,
+};
 use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
@@ -62,8 +64,10 @@ pub(super) async fn test(
         }
     };
 
-    let disabled =
-        channels::list_all(&mut tx, organisation).await?.into_iter().filter(|channel| channel.disabled_reason.is_some());
+    let disabled = channels::list_all(&mut tx, organisation)
+        .await?
+        .into_iter()
+        .filter(|channel| channel.disabled_reason.is_some());
     let disabled: Vec<String> =
         disabled.map(|channel| channel.name).filter(|name| channels.contains(name)).collect();
     if !disabled.is_empty() {
@@ -74,8 +78,11 @@ pub(super) async fn test(
             if disabled.len() == 1 { "is" } else { "are" }
         ));
     }
-    let recipient_kind =
-        if channels.is_empty() && !disabled.is_empty() { RouteRecipients::Nobody } else { recipient_kind };
+    let recipient_kind = if channels.is_empty() && !disabled.is_empty() {
+        RouteRecipients::Nobody
+    } else {
+        recipient_kind
+    };
 
     Ok(Json(types::RouteTestResult {
         quiet: facts.is_low_priority(),
@@ -124,7 +131,8 @@ async fn build_test_incident(
     let request = draft.into_result(errors).map_err(Problem::invalid)?;
 
     let scope = request.scope.unwrap_or(Scope::Global);
-    let (monitor_labels, notify) = monitor.map(|monitor| (monitor.spec.labels, monitor.spec.notify)).unwrap_or_default();
+    let (monitor_labels, notify) =
+        monitor.map(|monitor| (monitor.spec.labels, monitor.spec.notify)).unwrap_or_default();
     let labels = request.labels.unwrap_or(monitor_labels);
     let severity = request.severity.unwrap_or_else(|| severity(verdict, scope, &labels));
     let name = request.monitor.unwrap_or_default();

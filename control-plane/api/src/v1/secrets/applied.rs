@@ -32,7 +32,12 @@ impl Secrets {
         if let Some(before) = SECRETS.lock_optional(tx, organisation, existing_id).await? {
             let change = (draft.map(SecretChange::from), values);
             let (secret, changes) = update_locked(tx, api, caller, before, change).await?;
-            return Ok(UpsertOutcome { id: Some(secret.id), name: secret.name, is_new: false, changes });
+            return Ok(UpsertOutcome {
+                id: Some(secret.id),
+                name: secret.name,
+                is_new: false,
+                changes,
+            });
         }
 
         if caller.role < Role::Admin {
@@ -41,7 +46,12 @@ impl Secrets {
         let secret = insert(tx, api, organisation, draft, values).await?;
         let changes = Diff::added(&secret);
         audit_change(tx, &caller, "created", "secret", &secret, changes.clone()).await?;
-        Ok(UpsertOutcome { id: Some(secret.id), name: secret.name, is_new: true, changes: changes.into() })
+        Ok(UpsertOutcome {
+            id: Some(secret.id),
+            name: secret.name,
+            is_new: true,
+            changes: changes.into(),
+        })
     }
 
     /// Deletes a secret. Returns its name, or `None` if it does not exist.

@@ -1,7 +1,7 @@
 //! `PUT` and `PATCH /secrets/{id}`.
 
 use super::revision::{SecretChange, propagate_changes, update_locked};
-use super::{response_with_etag, fetch_external_values, lock_secret};
+use super::{fetch_external_values, lock_secret, response_with_etag};
 use crate::caller::Editor;
 use crate::input::{Id, JsonBody};
 use crate::precondition::IfMatch;
@@ -52,8 +52,9 @@ async fn update_secret<T: DeserializeOwned + Into<SecretChange>>(
     body: &JsonBody,
 ) -> Result<Response, Problem> {
     let organisation = caller.organisation;
-    let (body_revision, change) =
-        body.parse_update::<T>(&returned::SECRET, id).map(|(revision, draft)| (revision, draft.map(T::into)))?;
+    let (body_revision, change) = body
+        .parse_update::<T>(&returned::SECRET, id)
+        .map(|(revision, draft)| (revision, draft.map(T::into)))?;
     let sources = change.value.source.iter().flatten().cloned().collect();
     let values = fetch_external_values(api, caller, sources).await;
 

@@ -1,7 +1,7 @@
 //! `POST /secrets`.
 
 use super::revision::{SecretChange, apply_change};
-use super::{fetch_external_values, map_name_conflict, load_secret_view};
+use super::{fetch_external_values, load_secret_view, map_name_conflict};
 use crate::caller::Admin;
 use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::input::JsonBody;
@@ -28,7 +28,8 @@ pub(super) async fn create(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let draft = body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?;
-    let values = fetch_external_values(&api, caller, draft.value.source.iter().cloned().collect()).await;
+    let values =
+        fetch_external_values(&api, caller, draft.value.source.iter().cloned().collect()).await;
     let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
         BeginOutcome::Started(create) => create,
         BeginOutcome::Replayed(response) => return Ok(response),

@@ -32,7 +32,11 @@ pub(super) async fn delete(
 }
 
 /// Deletes a secret that the caller has already locked.
-pub(super) async fn delete_locked(tx: &mut Tx, caller: &Caller, row: &StoredSecret) -> Result<(), Problem> {
+pub(super) async fn delete_locked(
+    tx: &mut Tx,
+    caller: &Caller,
+    row: &StoredSecret,
+) -> Result<(), Problem> {
     require_unused(tx, caller.organisation, row.id, "deleted").await?;
     named_secrets::delete(tx, caller.organisation, row.id).await?;
     Ok(audit::record_action(tx, caller, "deleted", ("secret", row.id, &row.name)).await?)

@@ -20,22 +20,41 @@ pub(in crate::v1) async fn resolve_ephemeral_secrets(
     definitions: Vec<NewNamedSecret>,
 ) -> Result<NamedSecrets, Problem> {
     if i64::try_from(definitions.len()).is_ok_and(|count| count > limits::MAX_SECRETS) {
-        return Err(Problem::invalid_field("secrets", format!("must be at most {}", limits::MAX_SECRETS)));
+        return Err(Problem::invalid_field(
+            "secrets",
+            format!("must be at most {}", limits::MAX_SECRETS),
+        ));
     }
 
-    let external_values = fetch_external_values(api, caller, definitions.iter().filter_map(|secret| secret.source.clone()).collect()).await;
+    let external_values = fetch_external_values(
+        api,
+        caller,
+        definitions.iter().filter_map(|secret| secret.source.clone()).collect(),
+    )
+    .await;
     let mut secrets = NamedSecrets::new();
-    for (index, NewNamedSecret { name, hosts, value, source }) in definitions.into_iter().enumerate() {
+    for (index, NewNamedSecret { name, hosts, value, source }) in
+        definitions.into_iter().enumerate()
+    {
         let field_error = |field: &str, message: String| {
-            Problem::invalid_field(format!("secrets[{index}].{field}"), format!("of {name:.63} {message}"))
+            Problem::invalid_field(
+                format!("secrets[{index}].{field}"),
+                format!("of {name:.63} {message}"),
+            )
         };
-        let fetched = source.and_then(|source| external_values.get(&source.parse().ok()?).cloned()).transpose();
-        let fetched = fetched.map_err(|error| field_error("source", format!("cannot be read: {error}")))?;
+        let fetched = source
+            .and_then(|source| external_values.get(&source.parse().ok()?).cloned())
+            .transpose();
+        let fetched =
+            fetched.map_err(|error| field_error("source", format!("cannot be read: {error}")))?;
         let Some(value) = value.filter(|value| value != MARKER).or(fetched) else { continue };
-        let value = normalise_value(&value).map_err(|error| field_error("value", error.to_string()))?;
-        let first_message =
-            |problems: Vec<FieldProblem>| problems.into_iter().take(1).map(|problem| problem.rule).collect();
-        let hosts = normalise_hosts(&hosts).map_err(|problems| field_error("hosts", first_message(problems)))?;
+        let value =
+            normalise_value(&value).map_err(|error| field_error("value", error.to_string()))?;
+        let first_message = |problems: Vec<FieldProblem>| {
+            problems.into_iter().take(1).map(|problem| problem.rule).collect()
+        };
+        let hosts = normalise_hosts(&hosts)
+            .map_err(|problems| field_error("hosts", first_message(problems)))?;
         let name = name.trim().to_owned();
         secrets.insert(name.to_ascii_lowercase(), NamedSecret { name, hosts, value });
     }

@@ -4,18 +4,18 @@ mod applied;
 mod change;
 mod create;
 mod delete;
+mod ephemeral;
 mod read;
 mod references;
 mod revision;
-mod ephemeral;
 
 pub(super) use applied::Secrets;
+pub(super) use ephemeral::resolve_ephemeral_secrets;
 pub(super) use references::{ResolvedSecrets, load_referenced_secrets};
 pub(super) use revision::propagate_changes;
-pub(super) use ephemeral::resolve_ephemeral_secrets;
 
 use crate::limits::MAX_LISTED_SECRET_USES;
-use crate::precondition::{short_hash, etag_with_state};
+use crate::precondition::{etag_with_state, short_hash};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::response::{IntoResponse, Response};
@@ -45,7 +45,8 @@ async fn load_secret_view(
     organisation: OrganisationId,
     row: StoredSecret,
 ) -> Result<types::Secret, StoreError> {
-    let owners = uses::list_owners(tx, organisation, row.id, MAX_LISTED_SECRET_USES).await?.into_iter();
+    let owners =
+        uses::list_owners(tx, organisation, row.id, MAX_LISTED_SECRET_USES).await?.into_iter();
     let used_by = owners.map(|uses::Owner { kind, id, name }| types::SecretUse { kind, id, name });
     Ok(types::Secret {
         id: row.id.as_uuid(),
@@ -84,7 +85,11 @@ async fn lock_secret(
 /// starting a transaction.
 ///
 /// Fetches nothing unless the caller is an admin, because only admins can set a source.
-pub(super) async fn fetch_external_values(api: &Api, caller: Caller, sources: Vec<String>) -> SourceValues {
+pub(super) async fn fetch_external_values(
+    api: &Api,
+    caller: Caller,
+    sources: Vec<String>,
+) -> SourceValues {
     let sources: Vec<SecretSource> = sources.iter().filter_map(|text| text.parse().ok()).collect();
     if sources.is_empty() || caller.role < Role::Admin {
         return SourceValues::new();
@@ -102,15 +107,16 @@ async fn require_unused(
 ) -> Result<(), Problem> {
     const MAX_NAMES_IN_ERROR: i64 = 5;
     let owners = uses::list_owners(tx, organisation, id, MAX_NAMES_IN_ERROR).await?;
-    let names: Vec<String> = owners.iter().map(|owner| format!("{} {}", owner.kind, owner.name)).collect();
+    let names: Vec<String> =
+        owners.iter().map(|owner| format!("{} {}", owner.kind, owner.name)).collect();
     if names.is_empty() {
-Ok(())
-} else {
-Err(Problem::conflict(format!(
+        Ok(())
+    } else {
+        Err(Problem::conflict(format!(
             "this secret is in use, so it cannot be {action}: {}",
             names.join(", ")
         )))
-}
+    }
 }
 
 fn map_name_conflict(error: StoreError) -> Problem {

@@ -1,6 +1,6 @@
 //! `GET /secrets` and `GET /secrets/{id}`.
 
-use super::{response_with_etag, load_secret_view};
+use super::{load_secret_view, response_with_etag};
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};

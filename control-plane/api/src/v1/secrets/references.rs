@@ -2,7 +2,9 @@
 
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{Id, OrganisationId, SecretId};
-use hyperverge_control_core::secrets::named::{NamedSecrets, MAX_SECRETS_PER_RESOURCE, is_valid_name};
+use hyperverge_control_core::secrets::named::{
+    MAX_SECRETS_PER_RESOURCE, NamedSecrets, is_valid_name,
+};
 use hyperverge_control_store::named_secrets::{self, uses};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::problem::FieldProblem;
@@ -32,23 +34,35 @@ pub(in crate::v1) async fn load_referenced_secrets(
 ) -> Result<ResolvedSecrets, StoreError> {
     let mut resolved = ResolvedSecrets::default();
     let already_used = match &stored {
-        Some((owner, _)) if !references.is_empty() => uses::list_secrets(tx, organisation, *owner).await?,
+        Some((owner, _)) if !references.is_empty() => {
+            uses::list_secrets(tx, organisation, *owner).await?
+        }
         _ => Vec::new(),
     };
 
     let mut seen = BTreeSet::new();
-    for (field, name) in references.iter().filter(|(_, name)| seen.insert(name)).take(MAX_SECRETS_PER_RESOURCE + 1) {
-        let mut add_error = |message: &str| resolved.problems.push(FieldProblem::new(field, message));
-        let is_existing_reference = stored.iter().flat_map(|(_, previous)| previous).any(|(_, previous_name)| previous_name == name);
+    for (field, name) in
+        references.iter().filter(|(_, name)| seen.insert(name)).take(MAX_SECRETS_PER_RESOURCE + 1)
+    {
+        let mut add_error =
+            |message: &str| resolved.problems.push(FieldProblem::new(field, message));
+        let is_existing_reference = stored
+            .iter()
+            .flat_map(|(_, previous)| previous)
+            .any(|(_, previous_name)| previous_name == name);
         let row = match already_used.iter().find(|row| row.name.eq_ignore_ascii_case(name)) {
             Some(row) => Some(row.clone()),
             None if is_existing_reference => continue,
-            None if is_valid_name(name) => named_secrets::lock_shared(tx, organisation, name).await?,
+            None if is_valid_name(name) => {
+                named_secrets::lock_shared(tx, organisation, name).await?
+            }
             None => None,
         };
 
         match row.map(|row| (row.id, row.decrypt(keys, organisation))) {
-            _ if resolved.ids.len() == MAX_SECRETS_PER_RESOURCE => add_error(&format!("uses more than {MAX_SECRETS_PER_RESOURCE} secrets")),
+            _ if resolved.ids.len() == MAX_SECRETS_PER_RESOURCE => {
+                add_error(&format!("uses more than {MAX_SECRETS_PER_RESOURCE} secrets"))
+            }
             None => add_error("names a secret that does not exist"),
             Some((_, Err(_))) => {
                 add_error("names a secret that cannot be decrypted; enter its value again")

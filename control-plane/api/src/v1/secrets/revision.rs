@@ -1,6 +1,6 @@
 //! Validates and stores updates to a secret.
 
-use super::{map_name_conflict, require_unused, load_secret_view};
+use super::{load_secret_view, map_name_conflict, require_unused};
 use crate::input::null_as_default;
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
@@ -8,7 +8,9 @@ use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::MARKER;
-use hyperverge_control_core::secrets::named::{NAME_RULE, is_valid_name, normalise_hosts, normalise_value};
+use hyperverge_control_core::secrets::named::{
+    NAME_RULE, is_valid_name, normalise_hosts, normalise_value,
+};
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::secrets::{PropagateError, SourceValues, propagate_to_owners};
@@ -56,8 +58,13 @@ pub(super) async fn update_locked(
     let now = tx.now().await?;
     let forbidden =
         || Problem::forbidden("only admins change the name, hosts and source of a secret");
-    let source = change.value.source.as_ref().map(|source| source.as_ref().and_then(|source| source.parse().ok()));
-    let current_source = before.source.as_ref().and_then(|source| source.parse::<SecretSource>().ok());
+    let source = change
+        .value
+        .source
+        .as_ref()
+        .map(|source| source.as_ref().and_then(|source| source.parse().ok()));
+    let current_source =
+        before.source.as_ref().and_then(|source| source.parse::<SecretSource>().ok());
     if caller.role < Role::Admin && source.is_some_and(|source| source != current_source) {
         return Err(forbidden());
     }
@@ -85,8 +92,13 @@ pub(super) async fn update_locked(
         changes.add_secret_change("value");
     }
     let id = new.id.to_string();
-    let entry =
-        AuditEvent { action: "changed", kind: "secret", id, name: &new.name, changes: changes.clone() };
+    let entry = AuditEvent {
+        action: "changed",
+        kind: "secret",
+        id,
+        name: &new.name,
+        changes: changes.clone(),
+    };
     audit::record(tx, &caller, entry).await?;
     Ok((new, changes.into()))
 }
@@ -99,13 +111,19 @@ pub(in crate::v1) async fn propagate_changes(
     secret: (OrganisationId, SecretId),
     changes: &Changes,
 ) -> Result<(), Problem> {
-    let [hosts_changed, value_changed] = ["hosts", "value"].map(|field| changes.contains_key(field));
+    let [hosts_changed, value_changed] =
+        ["hosts", "value"].map(|field| changes.contains_key(field));
     if !hosts_changed && !value_changed {
         return Ok(());
     }
-    propagate_to_owners(tx, &api.shared.keys, secret, value_changed).await.map_err(|error| match error {
-        PropagateError::Store(error) => error.into(),
-        invalid => Problem::invalid_field(if hosts_changed { "hosts" } else { "value" }, invalid.to_string()),
+    propagate_to_owners(tx, &api.shared.keys, secret, value_changed).await.map_err(|error| {
+        match error {
+            PropagateError::Store(error) => error.into(),
+            invalid => Problem::invalid_field(
+                if hosts_changed { "hosts" } else { "value" },
+                invalid.to_string(),
+            ),
+        }
     })
 }
 
@@ -163,9 +181,9 @@ fn resolve_new_value(
             Some(Err(error)) => Err(field_error("source", &format!("cannot be read: {error}"))),
             None => Err(field_error("source", "can only be set by an admin")),
         },
-        (None, Some(value)) => {
-            normalise_value(value).map(Some).map_err(|error| field_error("value", &error.to_string()))
-        }
+        (None, Some(value)) => normalise_value(value)
+            .map(Some)
+            .map_err(|error| field_error("value", &error.to_string())),
         (None, None) if row.sealed_value.is_empty() => {
             Err(field_error("value", "must be the secret itself, or give a `source`"))
         }

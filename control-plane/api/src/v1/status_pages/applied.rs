@@ -62,12 +62,18 @@ impl ManagedResource for StatusPages {
         if caller.role < Role::Editor && stored_password.is_some() {
             desired["password"] = MARKER.into();
         }
-        let change = parse_page_change(api, &JsonBody(desired.to_string().into()), row.id, stored_password).await?;
+        let change =
+            parse_page_change(api, &JsonBody(desired.to_string().into()), row.id, stored_password)
+                .await?;
         let parsers = (|| Err(Problem::not_found("status page")), |_| Ok(change.1));
         resource::upsert::<types::StatusPage>((tx, caller), name, Some(row), parsers).await
     }
 
-    async fn delete(tx: &mut Tx, caller: Caller, id: StatusPageId) -> Result<Option<String>, Problem> {
+    async fn delete(
+        tx: &mut Tx,
+        caller: Caller,
+        id: StatusPageId,
+    ) -> Result<Option<String>, Problem> {
         let Some(row) = STATUS_PAGES.lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };

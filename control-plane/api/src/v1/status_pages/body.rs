@@ -162,10 +162,14 @@ fn check_host_allowed<T>(
     draft
 }
 
-pub(super) async fn parse_new_page(api: &Api, body: &JsonBody) -> Result<Draft<CreateStatusPage>, Problem> {
+pub(super) async fn parse_new_page(
+    api: &Api,
+    body: &JsonBody,
+) -> Result<Draft<CreateStatusPage>, Problem> {
     let mut draft = body.parse_create::<CreateStatusPage>(&returned::STATUS_PAGE)?;
     let password_fields = (draft.value.password.take(), draft.value.remove_password);
-    draft.value.hashed = password::hash_if_set(api, password_fields, None, &mut draft.problems).await?;
+    draft.value.hashed =
+        password::hash_if_set(api, password_fields, None, &mut draft.problems).await?;
     Ok(check_host_allowed(api, draft, |page| &page.host))
 }
 
@@ -176,9 +180,11 @@ pub(super) async fn parse_page_change(
     id: StatusPageId,
     stored_password: Option<&PagePassword>,
 ) -> Result<(ClientRevision, Draft<StatusPageChange>), Problem> {
-    let (body_revision, mut change) = body.parse_update::<StatusPageChange>(&returned::STATUS_PAGE, id)?;
+    let (body_revision, mut change) =
+        body.parse_update::<StatusPageChange>(&returned::STATUS_PAGE, id)?;
     let password_fields = (change.value.password.take(), change.value.remove_password);
-    change.value.hashed = password::hash_if_set(api, password_fields, stored_password, &mut change.problems).await?;
+    change.value.hashed =
+        password::hash_if_set(api, password_fields, stored_password, &mut change.problems).await?;
     Ok((body_revision, check_host_allowed(api, change, |change| &change.host)))
 }
 

@@ -16,7 +16,8 @@ pub(super) async fn hash_if_set(
     stored: Option<&PagePassword>,
     problems: &mut Vec<FieldProblem>,
 ) -> Result<Option<PagePassword>, Problem> {
-    let change = PasswordChange::from_request(plaintext.as_deref(), remove == Some(true), stored.is_some());
+    let change =
+        PasswordChange::from_request(plaintext.as_deref(), remove == Some(true), stored.is_some());
     let is_set = change == Ok(PasswordChange::Set);
     problems.extend(change.err());
     let Some(plaintext) = plaintext.filter(|_| is_set) else { return Ok(None) };

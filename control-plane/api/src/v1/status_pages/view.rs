@@ -1,7 +1,7 @@
 //! The API representation of status pages, and the validation that requires database access.
 
 use super::body::{CreateStatusPage, StatusPageChange, convert_all};
-use crate::precondition::{short_hash, etag, etag_with_state, etag_with_source};
+use crate::precondition::{etag, etag_with_source, etag_with_state, short_hash};
 use crate::resource::{self, Context, CrudResource};
 use crate::{Problem, Timestamp as ApiTimestamp, limits};
 use http::HeaderValue;
@@ -25,7 +25,10 @@ impl CrudResource for types::StatusPage {
     const NAME: &'static str = "status page";
     const LIMIT: (i64, &'static str) = (limits::MAX_STATUS_PAGES, "status pages");
 
-    async fn build_row(ctx: &mut Context<'_>, new: CreateStatusPage) -> Result<StoredPage, Problem> {
+    async fn build_row(
+        ctx: &mut Context<'_>,
+        new: CreateStatusPage,
+    ) -> Result<StoredPage, Problem> {
         let id = hyperverge_control_base::clock::new_id();
         let now = ctx.now;
         Ok(StoredPage { id, page: new.into(), revision: 1, created_at: now, updated_at: now })
@@ -82,10 +85,18 @@ impl CrudResource for types::StatusPage {
         status_pages::rename_parts(ctx.tx, ctx.caller.organisation, row.id, &renamed).await
     }
 
-    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
-        let monitor_names: BTreeSet<String> = rows.iter().flat_map(|row| row.page.monitor_names()).collect();
-        let existing_monitors =
-            monitors::ids_by_name(ctx.tx, ctx.caller.organisation, monitor_names.into_iter().collect()).await?;
+    async fn from_rows(
+        ctx: &mut Context<'_>,
+        rows: Vec<StoredPage>,
+    ) -> Result<Vec<Self>, StoreError> {
+        let monitor_names: BTreeSet<String> =
+            rows.iter().flat_map(|row| row.page.monitor_names()).collect();
+        let existing_monitors = monitors::ids_by_name(
+            ctx.tx,
+            ctx.caller.organisation,
+            monitor_names.into_iter().collect(),
+        )
+        .await?;
         let is_unknown = |name: &String| !existing_monitors.contains_key(name);
         let owners = ctx.load_sources("StatusPage", &rows).await?;
 
@@ -99,7 +110,10 @@ impl CrudResource for types::StatusPage {
             host: stored.page.host,
             networks: stored.page.networks.into(),
             password: stored.page.password.as_ref().map(|_| MARKER.to_owned()),
-            password_changed_at: stored.page.password.map(|password| ApiTimestamp::from(password.set_at)),
+            password_changed_at: stored
+                .page
+                .password
+                .map(|password| ApiTimestamp::from(password.set_at)),
             parts: convert_all::<_, types::StatusPageComponent>(stored.page.ungrouped).into(),
             groups: convert_all::<_, types::StatusPageGroup>(stored.page.groups).into(),
             response_times: stored.page.response_times.into(),
@@ -134,8 +148,14 @@ async fn validate_references(
     let organisation = ctx.caller.organisation;
     let monitor_names = page.monitor_names();
     let stored_names = stored.monitor_names();
-    references::lock_referenced_monitors(ctx.tx, organisation, monitor_names.difference(&stored_names).cloned().collect()).await?;
-    let existing_monitors = monitors::ids_by_name(ctx.tx, organisation, monitor_names.into_iter().collect()).await?;
+    references::lock_referenced_monitors(
+        ctx.tx,
+        organisation,
+        monitor_names.difference(&stored_names).cloned().collect(),
+    )
+    .await?;
+    let existing_monitors =
+        monitors::ids_by_name(ctx.tx, organisation, monitor_names.into_iter().collect()).await?;
 
     let mut problems = Vec::new();
     for (field, component) in page.components_with_paths() {
@@ -148,8 +168,10 @@ async fn validate_references(
     }
 
     for (index, entry) in page.response_times.iter().enumerate() {
-        let is_stored = stored.response_times.iter().any(|stored_entry| stored_entry.region == entry.region);
-        if !is_stored && regions::find_by_name(ctx.tx, organisation, &entry.region).await?.is_none() {
+        let is_stored =
+            stored.response_times.iter().any(|stored_entry| stored_entry.region == entry.region);
+        if !is_stored && regions::find_by_name(ctx.tx, organisation, &entry.region).await?.is_none()
+        {
             let message = "names a region that does not exist";
             problems.push(FieldProblem::new(format!("response_times[{index}].region"), message));
         }
@@ -170,12 +192,15 @@ pub(in crate::v1) async fn propagate_region_rename(
     pages.retain(|row| row.page.response_times.iter().any(|entry| entry.region == from));
 
     for candidate in pages {
-        let Some(before) = STATUS_PAGES.lock(tx, organisation, candidate.id).await? else { continue };
+        let Some(before) = STATUS_PAGES.lock(tx, organisation, candidate.id).await? else {
+            continue;
+        };
         let mut row = before.clone();
         for entry in row.page.response_times.iter_mut().filter(|entry| entry.region == from) {
             to.clone_into(&mut entry.region);
         }
-        resource::save_revision::<types::StatusPage>(&mut Context { tx, caller, now }, before, row).await?;
+        resource::save_revision::<types::StatusPage>(&mut Context { tx, caller, now }, before, row)
+            .await?;
     }
     Ok(())
 }

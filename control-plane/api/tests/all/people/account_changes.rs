@@ -10,7 +10,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::auth::opaque;
 use hyperverge_control_store::links::{self, Link, PASSWORD_RESET};
 use hyperverge_control_store::tokens;
-use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -69,8 +69,10 @@ async fn issue_credentials(fixture: &SsoFixture, id: UserId, email: &str) -> Cre
         invitations.push(token_from_link(
             &app.post("/api/v1/people", bearer, body).await.assert_status(201).json()["invitation"],
         ));
-        let response = app.post("/api/v1/enrollment-tokens", bearer, json!({ "region": "eu" })).await;
-        enrollment_tokens.push(response.assert_status(201).json()["id"].as_str().unwrap().parse().unwrap());
+        let response =
+            app.post("/api/v1/enrollment-tokens", bearer, json!({ "region": "eu" })).await;
+        enrollment_tokens
+            .push(response.assert_status(201).json()["id"].as_str().unwrap().parse().unwrap());
     }
 
     let (reset_token, hash) = opaque::LINK.generate(&mut clock::rng());
@@ -88,7 +90,13 @@ async fn issue_credentials(fixture: &SsoFixture, id: UserId, email: &str) -> Cre
     let mut tx = app.shared.store.begin().await.unwrap();
     links::replace(&mut tx, PASSWORD_RESET, &link, hash).await.unwrap();
     tx.commit().await.unwrap();
-    Credentials { session, api_tokens: [api_token, derived_token], invitations, enrollment_tokens, reset_token }
+    Credentials {
+        session,
+        api_tokens: [api_token, derived_token],
+        invitations,
+        enrollment_tokens,
+        reset_token,
+    }
 }
 
 async fn apply_change(fixture: &SsoFixture, change: AccountChange, email: &str) {
@@ -104,14 +112,20 @@ async fn apply_change(fixture: &SsoFixture, change: AccountChange, email: &str) 
             return;
         }
         AccountChange::Removed => {
-            app.request(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.assert_status(204);
+            app.request(Method::DELETE, &path, &fixture.owner_token, Value::Null)
+                .await
+                .assert_status(204);
             return;
         }
         AccountChange::PasswordChanged => {
             let other_session = app.login(email).await["access_token"].as_str().unwrap().to_owned();
-            app.post("/api/v1/me/password", &other_session, json!({ "old": PASSWORD, "new": NEW_PASSWORD }))
-                .await
-                .assert_status(204);
+            app.post(
+                "/api/v1/me/password",
+                &other_session,
+                json!({ "old": PASSWORD, "new": NEW_PASSWORD }),
+            )
+            .await
+            .assert_status(204);
             return;
         }
         _ => fixture.provider().refresh_token = Some(name.to_owned()),
@@ -119,7 +133,9 @@ async fn apply_change(fixture: &SsoFixture, change: AccountChange, email: &str) 
 
     fixture.sign_in(user_claims(name, &["ops"])).await.unwrap();
     match change {
-        AccountChange::GroupChanged => drop(fixture.sign_in(user_claims(name, &["dev"])).await.unwrap()),
+        AccountChange::GroupChanged => {
+            drop(fixture.sign_in(user_claims(name, &["dev"])).await.unwrap())
+        }
         AccountChange::GroupLostAtSignIn => {
             drop(fixture.sign_in(user_claims(name, &["sales"])).await.unwrap_err())
         }
@@ -138,28 +154,44 @@ async fn credential_states(fixture: &SsoFixture, credentials: &Credentials) -> V
     let app = &fixture.app;
     let state_label = |is_valid: bool| if is_valid { "works" } else { "ends" }.to_owned();
     let role = async |token: &str| {
-        Some(fixture.role(token).await).filter(|role| !role.is_empty()).unwrap_or(state_label(false))
+        Some(fixture.role(token).await)
+            .filter(|role| !role.is_empty())
+            .unwrap_or(state_label(false))
     };
-    let post =
-        async |path: &str, body: Value| state_label(app.post(path, "", body).await.status.is_success());
+    let post = async |path: &str, body: Value| {
+        state_label(app.post(path, "", body).await.status.is_success())
+    };
 
     let mut states = vec![
         role(credentials.session["access_token"].as_str().unwrap()).await,
-        post("/auth/refresh", json!({ "refresh_token": credentials.session["refresh_token"] })).await,
+        post("/auth/refresh", json!({ "refresh_token": credentials.session["refresh_token"] }))
+            .await,
         role(&credentials.api_tokens[0]).await,
         role(&credentials.api_tokens[1]).await,
     ];
     for token in &credentials.invitations {
-        states.push(post("/api/v1/auth/join", json!({ "token": token, "password": NEW_PASSWORD })).await);
+        states.push(
+            post("/api/v1/auth/join", json!({ "token": token, "password": NEW_PASSWORD })).await,
+        );
     }
 
     let mut tx = app.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
     let valid_tokens = tokens::list_usable(&mut tx, fixture.organisation, now).await.unwrap();
     drop(tx);
-    states
-        .extend(credentials.enrollment_tokens.iter().map(|id| state_label(valid_tokens.iter().any(|token| token.id == *id))));
-    states.push(post("/api/v1/auth/reset", json!({ "token": credentials.reset_token, "password": NEW_PASSWORD })).await);
+    states.extend(
+        credentials
+            .enrollment_tokens
+            .iter()
+            .map(|id| state_label(valid_tokens.iter().any(|token| token.id == *id))),
+    );
+    states.push(
+        post(
+            "/api/v1/auth/reset",
+            json!({ "token": credentials.reset_token, "password": NEW_PASSWORD }),
+        )
+        .await,
+    );
     states
 }
 
@@ -219,7 +251,9 @@ async fn demoting_inviter_revokes_owner_invitation() {
     }
 
     let path = fixture.user_path(&email).await;
-    app.request(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "admin" })).await.assert_status(204);
+    app.request(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "admin" }))
+        .await
+        .assert_status(204);
     let invited = &app.get("/api/v1/people", &fixture.owner_token).await.json()["invited"];
     assert_eq!((invited.as_array().unwrap().len(), &invited[0]["role"]), (1, &json!("admin")));
 }

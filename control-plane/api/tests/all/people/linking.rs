@@ -1,10 +1,10 @@
 //! Tests for mapping SSO identities to accounts.
 
 use crate::support::people::sign_in;
-use crate::support::provider::{SsoFixture, OWNER_EMAIL, user_claims};
+use crate::support::provider::{OWNER_EMAIL, SsoFixture, user_claims};
 use http::Method;
 use hyperverge_control_core::people::Role;
-use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
@@ -19,7 +19,10 @@ async fn user_or_admin_can_link_sso_identity() {
             .await
             .assert_status(200);
         fixture.set_claims(json!({ "sub": "boss", "groups": [] }));
-        fixture.complete_sign_in(link_response.json()["url"].as_str().unwrap(), &link_response.headers).await.unwrap();
+        fixture
+            .complete_sign_in(link_response.json()["url"].as_str().unwrap(), &link_response.headers)
+            .await
+            .unwrap();
         let session = fixture.sign_in(json!({ "sub": "boss" })).await.unwrap();
         assert_eq!(fixture.role(&session).await, "owner");
 
@@ -29,7 +32,9 @@ async fn user_or_admin_can_link_sso_identity() {
             .await
             .assert_status(422)
             .assert_field_error("subject");
-        app.request(Method::PUT, &path, owner, json!({ "subject": " 17 " })).await.assert_status(204);
+        app.request(Method::PUT, &path, owner, json!({ "subject": " 17 " }))
+            .await
+            .assert_status(204);
         let session = fixture.sign_in(json!({ "sub": "17", "groups": ["dev"] })).await.unwrap();
         let me = app.get("/api/v1/me", &session).await.json();
         assert_eq!(
@@ -39,7 +44,9 @@ async fn user_or_admin_can_link_sso_identity() {
 
         let owner_path = format!("{}/provider", fixture.user_path(OWNER_EMAIL).await);
         let token = fixture.create_api_token(owner, "owner").await;
-        app.request(Method::PUT, &owner_path, &token, json!({ "subject": "thief" })).await.assert_status(403);
+        app.request(Method::PUT, &owner_path, &token, json!({ "subject": "thief" }))
+            .await
+            .assert_status(403);
     })
     .await;
 }
@@ -82,14 +89,16 @@ async fn disabling_passwords_allows_only_sso_sign_in() {
     let app = &fixture.app;
     let session = app.login(OWNER_EMAIL).await;
     let body = json!({ "email": "guest@example.com", "role": "viewer" });
-    let invited = app.post("/api/v1/people", &fixture.owner_token, body).await.assert_status(201).json();
+    let invited =
+        app.post("/api/v1/people", &fixture.owner_token, body).await.assert_status(201).json();
 
     fixture.configure(|oidc| oidc.passwords = false);
     sign_in(app, OWNER_EMAIL, PASSWORD, "").await.assert_status(403);
     app.post("/auth/refresh", "", json!({ "refresh_token": session["refresh_token"] }))
         .await
         .assert_status(401);
-    let join_request = json!({ "token": super::token_from_link(&invited["invitation"]), "password": PASSWORD });
+    let join_request =
+        json!({ "token": super::token_from_link(&invited["invitation"]), "password": PASSWORD });
     app.post("/api/v1/auth/join", "", join_request).await.assert_status(403);
     let guest = fixture.sign_in(user_claims("guest", &[])).await.unwrap();
     assert_eq!(fixture.role(&guest).await, "viewer");

@@ -1,8 +1,8 @@
 //! Tests for the claim formats of real OIDC providers, and for the daily revalidation of SSO
 //! accounts.
 
+use crate::support::provider::{OWNER_EMAIL, SsoFixture, user_claims};
 use crate::support::provider::{USER_EMAIL, fixture_with_sso_admin};
-use crate::support::provider::{SsoFixture, OWNER_EMAIL, user_claims};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::Method;
@@ -20,7 +20,8 @@ async fn provider_claims_map_to_role_or_clear_error() {
         fields.retain(|_, value| !value.is_null());
         claims
     };
-    let minimal_claims = |name: &str| claims_with(name, json!({ "groups": null, "email_verified": null }));
+    let minimal_claims =
+        |name: &str| claims_with(name, json!({ "groups": null, "email_verified": null }));
     let entra_claims = |name: &str, overrides: Value| {
         let mut claims = claims_with(name, overrides);
         claims["preferred_username"] = claims.as_object_mut().unwrap().remove("email").unwrap();
@@ -45,11 +46,19 @@ async fn provider_claims_map_to_role_or_clear_error() {
             no_user_info.clone(),
             "editor",
         ),
-        (claims_with("authentik", json!({ "email_verified": false })), no_user_info.clone(), "editor"),
+        (
+            claims_with("authentik", json!({ "email_verified": false })),
+            no_user_info.clone(),
+            "editor",
+        ),
         (claims_with("text", json!({ "email_verified": "true" })), no_user_info.clone(), "editor"),
         (entra_claims("entra", json!({})), no_user_info.clone(), "editor"),
         (entra_claims("many", group_overage), json!({ "sub": "many" }), "too many groups"),
-        (claims_with("a", json!({ "aud": ["hyperverge", "1"], "azp": "1" })), no_user_info.clone(), "`azp`"),
+        (
+            claims_with("a", json!({ "aud": ["hyperverge", "1"], "azp": "1" })),
+            no_user_info.clone(),
+            "`azp`",
+        ),
         (claims_with("b", json!({ "aud": ["hyperverge", "1"] })), no_user_info.clone(), "`azp`"),
         (minimal_claims("c"), user_claims("somebody-else", &["ops"]), "did not say which groups"),
         (json!({ "sub": "d", "groups": ["dev"] }), no_user_info, "no usable e-mail address"),
@@ -73,8 +82,7 @@ async fn manually_assigned_role_is_kept_without_group_mapping() {
         (oidc.groups, oidc.default_role) = (Vec::new(), "viewer".into());
         oidc.allowed_domains = vec![" @Example.com".into()];
     });
-    let google_claims =
-        |domain: &str| json!({ "sub": "1", "email": USER_EMAIL, "email_verified": true, "hd": domain });
+    let google_claims = |domain: &str| json!({ "sub": "1", "email": USER_EMAIL, "email_verified": true, "hd": domain });
     fixture.sign_in(google_claims("example.org")).await.unwrap_err();
     fixture.sign_in(google_claims("example.com")).await.unwrap();
 

@@ -4,12 +4,12 @@
 //! in an annotation. It drops alerts that aren't resent, so [`Channel::refresh_request`] resends
 //! them all. It also routes by label, so the members of a group are sent separately.
 
+use super::formatting::{alert_resolved_at, format_lists, format_summary, page_url};
 use super::webhook::validate_url;
-use super::formatting::{alert_resolved_at, format_lists, page_url, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, validate_password};
 use crate::notification::limits::MAX_ALERTMANAGER_TEXT_CHARS;
 use crate::notification::{
-    AttemptResult, Content, HttpResponse, HttpRequest, Notice, OutgoingMessage, Payload,
+    AttemptResult, Content, HttpRequest, HttpResponse, Notice, OutgoingMessage, Payload,
 };
 use crate::secrets::FieldFormat;
 use crate::time::{TimeDelta, Timestamp};
@@ -67,8 +67,13 @@ impl Channel for AlertmanagerConfig {
     fn validate(&self) -> Vec<FieldProblem> {
         let mut problems = validate_url(&self.url);
         problems.extend(self.token.as_ref().and_then(|token| validate_key("config.token", token)));
-        problems.extend(self.username.as_ref().and_then(|name| validate_key("config.username", name)));
-        problems.extend(self.password.as_ref().and_then(|password| validate_password("config.password", password)));
+        problems
+            .extend(self.username.as_ref().and_then(|name| validate_key("config.username", name)));
+        problems.extend(
+            self.password
+                .as_ref()
+                .and_then(|password| validate_password("config.password", password)),
+        );
 
         let error = match (&self.token, &self.username, &self.password) {
             (_, Some(_), None) | (_, None, Some(_)) => {
@@ -85,7 +90,11 @@ impl Channel for AlertmanagerConfig {
         let secrets = [("config.token", &mut self.token), ("config.password", &mut self.password)];
         let secrets = secrets.into_iter().filter_map(|(field, text)| Some((field, text.as_mut()?)));
         secrets
-            .map(|(field, text)| SecretText { field: field.into(), form: FieldFormat::Secret, text })
+            .map(|(field, text)| SecretText {
+                field: field.into(),
+                form: FieldFormat::Secret,
+                text,
+            })
             .collect()
     }
 
@@ -119,7 +128,8 @@ impl Channel for AlertmanagerConfig {
     }
 
     fn refresh_request(&self, references: Vec<Value>, now: Timestamp) -> Option<HttpRequest> {
-        let alerts: Vec<Value> = references.into_iter().map(|alert| with_expiry(alert, now)).collect();
+        let alerts: Vec<Value> =
+            references.into_iter().map(|alert| with_expiry(alert, now)).collect();
         (!alerts.is_empty()).then(|| self.alerts_request(&alerts))
     }
 }

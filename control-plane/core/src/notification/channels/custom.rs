@@ -3,8 +3,10 @@
 
 use super::webhook::validate_url;
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
-use crate::notification::limits::{MAX_CUSTOM_BODY_CHARS, MAX_CUSTOM_HEADER_CHARS, MAX_CUSTOM_HEADERS};
-use crate::notification::template::{validate_json_template, render_json, placeholder_values};
+use crate::notification::limits::{
+    MAX_CUSTOM_BODY_CHARS, MAX_CUSTOM_HEADER_CHARS, MAX_CUSTOM_HEADERS,
+};
+use crate::notification::template::{placeholder_values, render_json, validate_json_template};
 use crate::notification::{Content, HttpRequest, NoticeKind, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
@@ -40,7 +42,11 @@ pub struct CustomConfig {
     #[serde(deserialize_with = "deserialize_json")]
     pub body: String,
     /// The body template for resolved incidents. Defaults to `body`.
-    #[serde(default, deserialize_with = "deserialize_optional_json", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "deserialize_optional_json",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub resolved_body: Option<String>,
 }
 
@@ -60,7 +66,9 @@ fn deserialize_json<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String
     })
 }
 
-fn deserialize_optional_json<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn deserialize_optional_json<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<String>, D::Error> {
     deserialize_json(deserializer).map(|text| Some(text).filter(|text| text != "null"))
 }
 
@@ -109,8 +117,11 @@ impl Channel for CustomConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        let mut secrets =
-            vec![SecretText { field: "config.url".into(), form: FieldFormat::WebhookUrl, text: &mut self.url }];
+        let mut secrets = vec![SecretText {
+            field: "config.url".into(),
+            form: FieldFormat::WebhookUrl,
+            text: &mut self.url,
+        }];
         secrets.extend(self.headers.iter_mut().map(|(name, text)| SecretText {
             field: format!("config.headers.{name}").into(),
             form: FieldFormat::Secret,
@@ -148,12 +159,17 @@ impl Channel for CustomConfig {
 }
 
 fn validate_header(name: &str, value: &str) -> Option<FieldProblem> {
-    let is_valid_name = !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
+    let is_valid_name =
+        !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
     let message = if !is_valid_name {
         "must have a name of letters, digits and hyphens"
-    } else if RESERVED_HEADERS.contains(&name.to_ascii_lowercase().as_str()) || name.starts_with("webhook-") {
+    } else if RESERVED_HEADERS.contains(&name.to_ascii_lowercase().as_str())
+        || name.starts_with("webhook-")
+    {
         "cannot be set"
-    } else if value.len() > MAX_CUSTOM_HEADER_CHARS || !value.bytes().all(|b| (32..127).contains(&b)) {
+    } else if value.len() > MAX_CUSTOM_HEADER_CHARS
+        || !value.bytes().all(|b| (32..127).contains(&b))
+    {
         "must be plain ASCII of at most 4,000 characters"
     } else {
         return None;

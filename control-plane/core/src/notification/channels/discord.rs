@@ -1,12 +1,18 @@
 //! The `discord` channel, which posts to a Discord channel through a webhook.
 
+use super::formatting::{
+    display_urgency, escape_and_truncate, escape_markdown, footer_text, format_lists,
+    format_summary, page_url,
+};
 use super::webhook::validate_url;
-use super::formatting::{escape_markdown, escape_and_truncate, format_lists, display_urgency, page_url, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::{
-    MAX_DISCORD_FOOTER_CHARS, MAX_DISCORD_POST_CHARS, MAX_DISCORD_TEXT_CHARS, MAX_DISCORD_TITLE_CHARS,
+    MAX_DISCORD_FOOTER_CHARS, MAX_DISCORD_POST_CHARS, MAX_DISCORD_TEXT_CHARS,
+    MAX_DISCORD_TITLE_CHARS,
 };
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, Link, OutgoingMessage, Payload};
+use crate::notification::{
+    AttemptResult, HttpRequest, HttpResponse, Link, OutgoingMessage, Payload,
+};
 use crate::secrets::{FieldFormat, MARKER};
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
@@ -31,7 +37,10 @@ pub struct DiscordConfig {
 impl DiscordConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://discord.com/api/webhooks/…/…"}"#,
-        fields: &[("url", ConfigFieldType::Url), ("forum", ConfigFieldType::Optional(&ConfigFieldType::Flag))],
+        fields: &[
+            ("url", ConfigFieldType::Url),
+            ("forum", ConfigFieldType::Optional(&ConfigFieldType::Flag)),
+        ],
         ..KindInfo::DEFAULT
     };
 
@@ -53,7 +62,11 @@ impl Channel for DiscordConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
+        vec![SecretText {
+            field: "config.url".into(),
+            form: FieldFormat::SecretPathUrl,
+            text: &mut self.url,
+        }]
     }
 
     fn destination(&self) -> Option<&str> {
@@ -64,7 +77,8 @@ impl Channel for DiscordConfig {
         // Set `wait` so that Discord only responds once it has stored the message.
         let url = parse_url(&self.url).map(|mut url| {
             url.query_pairs_mut().append_pair("wait", "true");
-            url.query_pairs_mut().extend_pairs(self.thread_id(outgoing).map(|id| ("thread_id", id)));
+            url.query_pairs_mut()
+                .extend_pairs(self.thread_id(outgoing).map(|id| ("thread_id", id)));
             url.to_string()
         });
         let url = url.unwrap_or_else(|_| self.url.clone());
@@ -74,7 +88,8 @@ impl Channel for DiscordConfig {
             // Omit the status tag from the thread name, because the name can't be changed later.
             let headline = &outgoing.message.headline;
             let topic = headline.split_once("] ").map_or(headline.as_str(), |(_, topic)| topic);
-            message["thread_name"] = json!(escape_and_truncate(topic, MAX_DISCORD_POST_CHARS, |_| None));
+            message["thread_name"] =
+                json!(escape_and_truncate(topic, MAX_DISCORD_POST_CHARS, |_| None));
         }
         Payload::Http(HttpRequest::new(url, &message))
     }
@@ -106,11 +121,15 @@ impl Channel for DiscordConfig {
         match response.status {
             // Stop sending, because Discord bans IP addresses that keep causing these errors.
             401 | 403 | 404 => {
-                let error = format!("the webhook does not exist in Discord ({})", response.description);
+                let error =
+                    format!("the webhook does not exist in Discord ({})", response.description);
                 AttemptResult::Gone { error }
             }
             400 if response.body.contains(MISSING_THREAD_ERROR_CODE) => AttemptResult::Rejected {
-                error: format!("the channel is a forum, so set `forum` to true ({})", response.description),
+                error: format!(
+                    "the channel is a forum, so set `forum` to true ({})",
+                    response.description
+                ),
             },
             _ => response.classify_strict(),
         }
@@ -129,8 +148,11 @@ fn build_message(outgoing: &OutgoingMessage) -> Value {
     let link = |link: &Link| format!("[{}]({})  ", link.label, link.url.replace(')', "%29"));
     let links: String = content.actions.iter().map(link).collect();
     let text = [format_summary(content), format_lists(content)].join("\n\n");
-    let text =
-        escape_and_truncate(text.trim_end(), MAX_DISCORD_TEXT_CHARS.saturating_sub(links.len()), escape_markdown);
+    let text = escape_and_truncate(
+        text.trim_end(),
+        MAX_DISCORD_TEXT_CHARS.saturating_sub(links.len()),
+        escape_markdown,
+    );
 
     let mut embed = json!({
         "title": escape_and_truncate(&content.headline, MAX_DISCORD_TITLE_CHARS, escape_markdown),

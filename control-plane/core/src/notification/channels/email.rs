@@ -91,7 +91,8 @@ mod tests {
 
     #[test]
     fn invalid_recipient_is_reported_by_index() {
-        let valid = json!({"to": ["on-call@example.com", "a.b+c@localhost", "x'y@sub.example.org"]});
+        let valid =
+            json!({"to": ["on-call@example.com", "a.b+c@localhost", "x'y@sub.example.org"]});
         assert!(ChannelConfig::parse(ChannelKind::Email, valid).is_ok());
         let comma_separated =
             ChannelConfig::parse(ChannelKind::Email, json!({"to": " a@b.example, c@b.example"}));

@@ -1,11 +1,15 @@
 //! The `google_chat` channel, which posts cards to a Google Chat space through a webhook, with one
 //! thread per incident.
 
+use super::formatting::{
+    escape_and_truncate, footer_text, format_lists, format_summary, message_links,
+};
 use super::webhook::validate_url;
-use super::formatting::{escape_and_truncate, message_links, format_lists, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::{MAX_CHAT_TEXT_CHARS, MAX_CHAT_TITLE_CHARS};
-use crate::notification::{AttemptResult, Content, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::{
+    AttemptResult, Content, HttpRequest, HttpResponse, OutgoingMessage, Payload,
+};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
@@ -36,7 +40,11 @@ impl Channel for GoogleChatConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
+        vec![SecretText {
+            field: "config.url".into(),
+            form: FieldFormat::SecretPathUrl,
+            text: &mut self.url,
+        }]
     }
 
     fn destination(&self) -> Option<&str> {
@@ -66,11 +74,13 @@ impl Channel for GoogleChatConfig {
 /// Builds the message as a card, because markup can't be escaped in the plain `text` field.
 fn build_message(outgoing: &OutgoingMessage) -> Value {
     let content = &outgoing.message;
-    let title = escape_and_truncate(&content.headline, MAX_CHAT_TITLE_CHARS, |c| (c == '<').then_some("‹"));
+    let title =
+        escape_and_truncate(&content.headline, MAX_CHAT_TITLE_CHARS, |c| (c == '<').then_some("‹"));
     let texts = [format_summary(content), format_lists(content), footer_text(outgoing)];
     let paragraph = |text: &String| json!({ "textParagraph": { "text": escape_and_truncate(text, MAX_CHAT_TEXT_CHARS, escape) } });
     // Google Chat rejects empty paragraphs.
-    let mut widgets: Vec<Value> = texts.iter().filter(|text| !text.is_empty()).map(paragraph).collect();
+    let mut widgets: Vec<Value> =
+        texts.iter().filter(|text| !text.is_empty()).map(paragraph).collect();
 
     let button = |(label, url): (&str, String)| json!({ "text": label, "onClick": { "openLink": { "url": url } } });
     let buttons: Vec<Value> = message_links(outgoing).into_iter().map(button).collect();

@@ -1,10 +1,13 @@
 //! The `mattermost` channel, which posts to a Mattermost channel through an incoming webhook.
 
+use super::formatting::{
+    display_urgency, escape_and_truncate, escape_markdown, footer_text, format_lists,
+    format_summary, message_links,
+};
 use super::webhook::validate_url;
-use super::formatting::{escape_markdown, escape_and_truncate, message_links, format_lists, display_urgency, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::{MAX_CHAT_TEXT_CHARS, MAX_CHAT_TITLE_CHARS};
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -34,7 +37,11 @@ impl Channel for MattermostConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
+        vec![SecretText {
+            field: "config.url".into(),
+            form: FieldFormat::SecretPathUrl,
+            text: &mut self.url,
+        }]
     }
 
     fn destination(&self) -> Option<&str> {

@@ -11,6 +11,7 @@ mod alertmanager;
 mod custom;
 mod discord;
 mod email;
+mod formatting;
 mod google_chat;
 mod mattermost;
 mod named_secrets;
@@ -26,13 +27,14 @@ mod telegram;
 mod twilio;
 mod webhook;
 mod webhook_body;
-mod formatting;
 
 pub use alertmanager::AlertmanagerConfig;
 pub use custom::CustomConfig;
 pub use discord::DiscordConfig;
 pub use email::EmailConfig;
-pub(crate) use email::{validate_recipients, is_email_address};
+pub(crate) use email::{is_email_address, validate_recipients};
+pub use formatting::{Urgency, display_urgency, message_links};
+pub(super) use formatting::{format_lists, format_plain_body, format_summary};
 pub use google_chat::GoogleChatConfig;
 pub use mattermost::MattermostConfig;
 pub use named_secrets::{channel_secret_names, resolve_channel_secrets, with_dummy_secrets};
@@ -40,7 +42,7 @@ pub use ntfy::NtfyConfig;
 pub use opsgenie::OpsgenieConfig;
 pub use pagerduty::PagerDutyConfig;
 pub use pushover::PushoverConfig;
-pub use secrets::{redact_response, redact_channel, restore_channel_secrets};
+pub use secrets::{redact_channel, redact_response, restore_channel_secrets};
 pub use slack::SlackConfig;
 pub use slack_webhook::SlackWebhookConfig;
 pub use teams::TeamsConfig;
@@ -49,11 +51,9 @@ pub use twilio::TwilioConfig;
 pub use webhook::WebhookConfig;
 pub(crate) use webhook::validate_url as check_webhook_url;
 pub(super) use webhook::webhook_data;
-pub use formatting::{Urgency, message_links, display_urgency};
-pub(super) use formatting::{format_lists, format_plain_body, format_summary};
 
 use super::limits::MAX_CHANNEL_KEY_CHARS;
-use super::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use super::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use crate::time::Timestamp;
 use hyperverge_protocol::problem::FieldProblem;
@@ -202,11 +202,14 @@ fn validate_key(field: &str, text: &str) -> Option<FieldProblem> {
 fn validate_password(field: &str, text: &str) -> Option<FieldProblem> {
     let has_valid_length = (1..=MAX_CHANNEL_KEY_CHARS).contains(&text.chars().count());
     let message = format!("must be 1 to {MAX_CHANNEL_KEY_CHARS} characters on one line");
-    (!has_valid_length || text.contains(char::is_control)).then(|| FieldProblem::new(field, message))
+    (!has_valid_length || text.contains(char::is_control))
+        .then(|| FieldProblem::new(field, message))
 }
 
 /// Deserialises either a list or a comma-separated string.
-pub(crate) fn string_or_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+pub(crate) fn string_or_list<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
     enum StringOrList {

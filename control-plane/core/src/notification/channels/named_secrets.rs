@@ -3,8 +3,8 @@
 use super::{ChannelConfig, SecretText};
 use crate::secrets::FieldFormat;
 use crate::secrets::named::{
-    SubstitutionSize, NamedSecrets, DUMMY_VALUE, substitute, substitute_url, is_reference, unsupported_reference_error, referenced_names,
-    fields_with_references, invalid_value_error,
+    DUMMY_VALUE, NamedSecrets, SubstitutionSize, fields_with_references, invalid_value_error,
+    is_reference, referenced_names, substitute, substitute_url, unsupported_reference_error,
 };
 use hyperverge_protocol::placeholders::BodyFormat;
 use hyperverge_protocol::problem::FieldProblem;
@@ -15,7 +15,8 @@ use std::collections::BTreeSet;
 pub fn channel_secret_names(config: &ChannelConfig) -> BTreeSet<(String, String)> {
     let mut references = BTreeSet::new();
     for secret in config.clone().secrets() {
-        references.extend(referenced_names(secret.text).map(|name| (secret.field.to_string(), name)));
+        references
+            .extend(referenced_names(secret.text).map(|name| (secret.field.to_string(), name)));
     }
     references
 }
@@ -24,8 +25,8 @@ pub fn channel_secret_names(config: &ChannelConfig) -> BTreeSet<(String, String)
 pub fn with_dummy_secrets(config: &ChannelConfig) -> ChannelConfig {
     let mut config = config.clone();
     for secret in config.secrets() {
-        let is_url =
-            matches!(secret.form, FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl) && is_reference(secret.text);
+        let is_url = matches!(secret.form, FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl)
+            && is_reference(secret.text);
         let origin = if is_url { "https://receiver.example/" } else { "" };
         substitute_secrets(secret, |_| Some(format!("{origin}{DUMMY_VALUE}")));
     }
@@ -59,7 +60,8 @@ pub fn resolve_channel_secrets(
         let receiver = resolved.destination().unwrap_or_default();
         let used = channel_secret_names(config);
         let used = used.iter().filter_map(|(field, name)| Some((field, secrets.get(name)?)));
-        problems.extend(used.filter_map(|(field, secret)| secret.check_destination(field, receiver)));
+        problems
+            .extend(used.filter_map(|(field, secret)| secret.check_destination(field, receiver)));
     }
     if problems.is_empty() { Ok(resolved) } else { Err(problems) }
 }
@@ -79,8 +81,12 @@ fn substitute_secrets(secret: SecretText<'_>, value: impl Fn(&str) -> Option<Str
     let text = &*secret.text;
     *secret.text = match secret.form {
         _ if is_reference(text) => substitute(text, value),
-        FieldFormat::Url | FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl => substitute_url(text, value),
-        FieldFormat::Text => substitute(text, |name| value(name).map(|value| BodyFormat::Json.escape(&value))),
+        FieldFormat::Url | FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl => {
+            substitute_url(text, value)
+        }
+        FieldFormat::Text => {
+            substitute(text, |name| value(name).map(|value| BodyFormat::Json.escape(&value)))
+        }
         FieldFormat::Secret | FieldFormat::ProxyUrl => substitute(text, value),
     };
 }

@@ -1,10 +1,12 @@
 //! The `ntfy` channel, which sends push notifications through ntfy.sh or a self-hosted server.
 
+use super::formatting::{
+    Urgency, display_urgency, escape_and_truncate, format_lists, format_summary, page_url,
+};
 use super::webhook::validate_url;
-use super::formatting::{Urgency, escape_and_truncate, format_lists, display_urgency, page_url, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
 use crate::notification::limits::{MAX_NTFY_TEXT_CHARS, MAX_NTFY_TITLE_CHARS};
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
@@ -28,7 +30,10 @@ pub struct NtfyConfig {
 impl NtfyConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://ntfy.sh/my-topic"}"#,
-        fields: &[("url", ConfigFieldType::Url), ("token", ConfigFieldType::Optional(&ConfigFieldType::Key))],
+        fields: &[
+            ("url", ConfigFieldType::Url),
+            ("token", ConfigFieldType::Optional(&ConfigFieldType::Key)),
+        ],
         ..KindInfo::DEFAULT
     };
 }
@@ -39,7 +44,8 @@ fn split_topic_url(url: &str) -> Option<(String, String)> {
     let mut url = parse_url(url).ok()?;
     let topic = url.path().trim_matches('/').to_owned();
     url.set_path("/");
-    let auth = url.query_pairs().find(|(name, _)| name == "auth").map(|(_, value)| value.into_owned());
+    let auth =
+        url.query_pairs().find(|(name, _)| name == "auth").map(|(_, value)| value.into_owned());
     url.set_query(None);
     if let Some(auth) = auth {
         url.query_pairs_mut().append_pair("auth", &auth);

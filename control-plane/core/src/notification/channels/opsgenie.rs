@@ -1,12 +1,15 @@
 //! The `opsgenie` channel, which creates one alert per incident in Jira Service Management or
 //! Opsgenie. Both use the same API.
 
+use super::formatting::{
+    Urgency, alert_resolved_at, escape_and_truncate, footer_text, format_lists, format_summary,
+    page_url, urgency,
+};
 use super::webhook::validate_url;
-use super::formatting::{Urgency, alert_resolved_at, escape_and_truncate, format_lists, page_url, footer_text, format_summary, urgency};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
 use crate::notification::limits::{MAX_OPSGENIE_MESSAGE_CHARS, MAX_OPSGENIE_TEXT_CHARS};
 use crate::notification::{
-    AttemptResult, Content, HttpResponse, HttpRequest, NoticeKind, OutgoingMessage, Payload,
+    AttemptResult, Content, HttpRequest, HttpResponse, NoticeKind, OutgoingMessage, Payload,
 };
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
@@ -32,7 +35,10 @@ fn default_url() -> String {
 impl OpsgenieConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"api_key": "01234567-…"}"#,
-        fields: &[("api_key", ConfigFieldType::Key), ("url", ConfigFieldType::Optional(&ConfigFieldType::Url))],
+        fields: &[
+            ("api_key", ConfigFieldType::Key),
+            ("url", ConfigFieldType::Optional(&ConfigFieldType::Url)),
+        ],
         // Alerts are resolved individually, so they can't be combined into a digest.
         is_human_facing: false,
         ..KindInfo::DEFAULT
@@ -75,8 +81,12 @@ impl Channel for OpsgenieConfig {
             Content::Test { .. } => NoticeKind::Opened,
         };
         let alias = alert_alias(outgoing);
-        let text =
-            [format_summary(content), format_lists(content), page_url(content).unwrap_or_default(), footer_text(outgoing)];
+        let text = [
+            format_summary(content),
+            format_lists(content),
+            page_url(content).unwrap_or_default(),
+            footer_text(outgoing),
+        ];
         let text: Vec<String> = text.into_iter().filter(|part| !part.is_empty()).collect();
         let text = escape_and_truncate(&text.join("\n\n"), MAX_OPSGENIE_TEXT_CHARS, |_| None);
         let priority = priority(outgoing);
@@ -90,7 +100,8 @@ impl Channel for OpsgenieConfig {
                 json!({ "note": text, "source": "HyperVerge" }),
             ),
             NoticeKind::Opened | NoticeKind::Widened | NoticeKind::Reminder => {
-                let message = escape_and_truncate(&content.headline, MAX_OPSGENIE_MESSAGE_CHARS, |_| None);
+                let message =
+                    escape_and_truncate(&content.headline, MAX_OPSGENIE_MESSAGE_CHARS, |_| None);
                 let body = json!({
                     "message": message, "alias": alias, "description": text,
                     "priority": priority, "source": "HyperVerge",
@@ -107,8 +118,9 @@ impl Channel for OpsgenieConfig {
 
     /// Closes a test alert, or raises the priority of an alert whose severity has increased.
     fn follow_up_request(&self, outgoing: &OutgoingMessage) -> Option<HttpRequest> {
-        let url =
-            |action| format!("{}/{}/{action}?identifierType=alias", self.alerts_url(), alert_alias(outgoing));
+        let url = |action| {
+            format!("{}/{}/{action}?identifierType=alias", self.alerts_url(), alert_alias(outgoing))
+        };
         let Content::Notice(notice, _) = &outgoing.content else {
             return Some(
                 self.request(url("close"), &json!({ "note": "A test", "source": "HyperVerge" })),
@@ -121,7 +133,10 @@ impl Channel for OpsgenieConfig {
     fn classify_response(&self, response: HttpResponse) -> AttemptResult {
         match response.status {
             401 | 403 => AttemptResult::Gone {
-                error: format!("the integration does not exist or is switched off ({})", response.description),
+                error: format!(
+                    "the integration does not exist or is switched off ({})",
+                    response.description
+                ),
             },
             _ => response.classify_strict(),
         }

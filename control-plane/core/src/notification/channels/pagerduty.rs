@@ -1,11 +1,15 @@
 //! The `pagerduty` channel, which triggers and resolves one alert per incident through the Events
 //! API v2.
 
+use super::formatting::{
+    Urgency, alert_resolved_at, escape_and_truncate, page_label, page_url, urgency,
+};
 use super::webhook::validate_url;
-use super::formatting::{Urgency, alert_resolved_at, escape_and_truncate, page_url, page_label, urgency};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
 use crate::notification::limits::MAX_PAGERDUTY_SUMMARY_CHARS;
-use crate::notification::{AttemptResult, Content, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::{
+    AttemptResult, Content, HttpRequest, HttpResponse, OutgoingMessage, Payload,
+};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -30,7 +34,10 @@ fn default_url() -> String {
 impl PagerDutyConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"routing_key": "R0123…"}"#,
-        fields: &[("routing_key", ConfigFieldType::Key), ("url", ConfigFieldType::Optional(&ConfigFieldType::Url))],
+        fields: &[
+            ("routing_key", ConfigFieldType::Key),
+            ("url", ConfigFieldType::Optional(&ConfigFieldType::Url)),
+        ],
         // Alerts are resolved individually, so they can't be combined into a digest.
         is_human_facing: false,
         ..KindInfo::DEFAULT

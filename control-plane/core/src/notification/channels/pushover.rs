@@ -1,10 +1,14 @@
 //! The `pushover` channel, which sends push notifications to a Pushover user or group.
 
+use super::formatting::{
+    Urgency, escape_and_truncate, format_lists, format_summary, page_label, page_url, urgency,
+};
 use super::webhook::validate_url;
-use super::formatting::{Urgency, escape_and_truncate, format_lists, page_url, page_label, format_summary, urgency};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
-use crate::notification::limits::{MAX_PUSHOVER_TEXT_CHARS, MAX_PUSHOVER_TITLE_CHARS, MAX_PUSHOVER_URL_CHARS};
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::limits::{
+    MAX_PUSHOVER_TEXT_CHARS, MAX_PUSHOVER_TITLE_CHARS, MAX_PUSHOVER_URL_CHARS,
+};
+use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -59,8 +63,16 @@ impl Channel for PushoverConfig {
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![
-            SecretText { field: "config.token".into(), form: FieldFormat::Secret, text: &mut self.token },
-            SecretText { field: "config.user".into(), form: FieldFormat::Secret, text: &mut self.user },
+            SecretText {
+                field: "config.token".into(),
+                form: FieldFormat::Secret,
+                text: &mut self.token,
+            },
+            SecretText {
+                field: "config.user".into(),
+                form: FieldFormat::Secret,
+                text: &mut self.user,
+            },
         ]
     }
 
@@ -72,11 +84,12 @@ impl Channel for PushoverConfig {
         let message = &outgoing.message;
         // Truncate the text before appending the links, so that the links stay intact.
         let links = message.actions.iter().map(|link| format!("\n{}: {}", link.label, link.url));
-        let links =
-            Some(links.collect::<String>()).filter(|text| text.len() < MAX_PUSHOVER_TEXT_CHARS * 2 / 3);
+        let links = Some(links.collect::<String>())
+            .filter(|text| text.len() < MAX_PUSHOVER_TEXT_CHARS * 2 / 3);
         let links = links.unwrap_or_default();
         let text = [format_summary(message), format_lists(message)].join("\n\n");
-        let text = escape_and_truncate(text.trim_end(), MAX_PUSHOVER_TEXT_CHARS - links.len(), |_| None);
+        let text =
+            escape_and_truncate(text.trim_end(), MAX_PUSHOVER_TEXT_CHARS - links.len(), |_| None);
 
         let priority = match urgency(outgoing) {
             // High priority bypasses the user's quiet hours.

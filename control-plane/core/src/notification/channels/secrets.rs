@@ -63,7 +63,9 @@ pub fn restore_channel_secrets(
     let mut stored_copy = stored.clone();
     let stored_secrets = stored_copy.secrets();
     for secret in restored.secrets() {
-        if let Some(original) = stored_secrets.iter().find(|original| original.field == secret.field) {
+        if let Some(original) =
+            stored_secrets.iter().find(|original| original.field == secret.field)
+        {
             *secret.text = restore_text(secret.form, secret.text, original.text);
         }
     }
@@ -156,7 +158,9 @@ mod tests {
         let redacted = redact_channel(&stored);
         assert_eq!(redacted, slack("https://hooks.slack.com/__redacted__"));
         assert_eq!(restore_channel_secrets(redacted.clone(), Some(&stored)), Ok(stored.clone()));
-        assert!(restore_channel_secrets(redacted, Some(&webhook("https://hooks.slack.com/x"))).is_err());
+        assert!(
+            restore_channel_secrets(redacted, Some(&webhook("https://hooks.slack.com/x"))).is_err()
+        );
 
         let response = "Cannot POST /services/T0/B0/x";
         assert_eq!(redact_response(&stored, response), "Cannot POST /__redacted__");

@@ -3,8 +3,8 @@
 
 use super::slack_webhook::build_message;
 use super::webhook::validate_url;
-use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, string_or_number};
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, string_or_number, validate_key};
+use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -116,7 +116,9 @@ impl Channel for SlackConfig {
         }
 
         match PERMANENT_ERRORS.iter().find(|(known_code, _)| *known_code == code) {
-            Some((_, description)) => AttemptResult::Gone { error: format!("{description} (Slack answered {code})") },
+            Some((_, description)) => {
+                AttemptResult::Gone { error: format!("{description} (Slack answered {code})") }
+            }
             None if code == "not_in_channel" => AttemptResult::Rejected {
                 error: "the bot is not in the Slack channel: write /invite and its name there"
                     .to_owned(),

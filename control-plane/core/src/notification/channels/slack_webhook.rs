@@ -3,11 +3,15 @@
 //! All text is escaped, and everything except links is sent as unformatted `plain_text`. This
 //! prevents a monitor name or a target's response from injecting mentions or links.
 
+use super::formatting::{
+    escape_and_truncate, footer_text, format_lists, format_summary, message_links, page_url,
+};
 use super::webhook::validate_url;
-use super::formatting::{escape_and_truncate, message_links, format_lists, page_url, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
-use crate::notification::limits::{MAX_SLACK_HEADER_CHARS, MAX_SLACK_SECTION_CHARS, MAX_SLACK_TEXT_CHARS};
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::limits::{
+    MAX_SLACK_HEADER_CHARS, MAX_SLACK_SECTION_CHARS, MAX_SLACK_TEXT_CHARS,
+};
+use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::{FieldFormat, MARKER};
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
@@ -55,7 +59,11 @@ impl Channel for SlackWebhookConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
+        vec![SecretText {
+            field: "config.url".into(),
+            form: FieldFormat::SecretPathUrl,
+            text: &mut self.url,
+        }]
     }
 
     fn destination(&self) -> Option<&str> {
@@ -218,7 +226,8 @@ mod tests {
 
     #[test]
     fn link_is_omitted_without_absolute_url() {
-        let link = |url: &str| request_body(test_message("x", url))["blocks"][1]["text"]["text"].clone();
+        let link =
+            |url: &str| request_body(test_message("x", url))["blocks"][1]["text"]["text"].clone();
         assert_eq!(
             link("https://hv.test/?a=1&b=|"),
             "<https://hv.test/?a=1&amp;b=%7C|Open HyperVerge>"
@@ -256,7 +265,12 @@ mod tests {
         let classify = |status, body: &str| {
             let body = body.to_owned();
             let error = format!("answered {status}");
-            config().classify_response(HttpResponse { status, retry_after: None, body, description: error })
+            config().classify_response(HttpResponse {
+                status,
+                retry_after: None,
+                body,
+                description: error,
+            })
         };
         let gone = |error: &str| AttemptResult::Gone { error: error.into() };
         let rejected = |error: &str| AttemptResult::Rejected { error: error.into() };

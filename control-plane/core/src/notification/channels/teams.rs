@@ -1,11 +1,13 @@
 //! The `teams` channel, which posts cards to a Microsoft Teams channel or chat through a workflow's
 //! webhook.
 
+use super::formatting::{
+    Urgency, display_urgency, footer_text, format_lists, format_summary, message_links,
+};
 use super::webhook::validate_url;
-use super::formatting::{Urgency, message_links, format_lists, display_urgency, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::MAX_TEAMS_CARD_BYTES;
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
@@ -35,7 +37,9 @@ impl Channel for TeamsConfig {
         let parsed = parse_url(&self.url).ok();
         let host = parsed.as_ref().and_then(|url| url.host_str()).unwrap_or_default();
         let legacy_hosts = ["webhook.office.com", "outlook.office.com", "outlook.office365.com"];
-        if !problems.is_empty() || !legacy_hosts.iter().any(|legacy_host| host.ends_with(legacy_host)) {
+        if !problems.is_empty()
+            || !legacy_hosts.iter().any(|legacy_host| host.ends_with(legacy_host))
+        {
             return problems;
         }
         let error =
@@ -44,7 +48,11 @@ impl Channel for TeamsConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
+        vec![SecretText {
+            field: "config.url".into(),
+            form: FieldFormat::SecretPathUrl,
+            text: &mut self.url,
+        }]
     }
 
     fn destination(&self) -> Option<&str> {

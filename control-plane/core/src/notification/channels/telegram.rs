@@ -1,10 +1,12 @@
 //! The `telegram` channel, which posts to a Telegram chat as a bot.
 
+use super::formatting::{
+    escape_and_truncate, footer_text, format_lists, format_summary, message_links,
+};
 use super::webhook::validate_url;
-use super::formatting::{escape_and_truncate, message_links, format_lists, footer_text, format_summary};
-use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, string_or_number};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, string_or_number, validate_key};
 use crate::notification::limits::MAX_TELEGRAM_CHARS;
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -22,14 +24,20 @@ pub struct TelegramConfig {
     #[serde(deserialize_with = "string_or_number")]
     pub chat_id: String,
     /// The numeric ID of the topic to post in, for groups that use topics.
-    #[serde(default, deserialize_with = "deserialize_topic_id", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "deserialize_topic_id",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub topic_id: Option<String>,
     /// The base URL of the Bot API.
     #[serde(default = "default_url", deserialize_with = "trimmed")]
     pub url: String,
 }
 
-fn deserialize_topic_id<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn deserialize_topic_id<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<String>, D::Error> {
     let value = Option::<Value>::deserialize(deserializer)?;
     value.map(string_or_number).transpose().map_err(serde::de::Error::custom)
 }
@@ -67,7 +75,11 @@ impl Channel for TelegramConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.token".into(), form: FieldFormat::Secret, text: &mut self.token }]
+        vec![SecretText {
+            field: "config.token".into(),
+            form: FieldFormat::Secret,
+            text: &mut self.token,
+        }]
     }
 
     fn destination(&self) -> Option<&str> {
@@ -78,7 +90,8 @@ impl Channel for TelegramConfig {
         let url = format!("{}/bot{}/sendMessage", self.url.trim_end_matches('/'), self.token);
         let message = &outgoing.message;
         // Put the links first, because the long text may be truncated.
-        let links = message_links(outgoing).into_iter().map(|(label, url)| format!("{label}: {url}"));
+        let links =
+            message_links(outgoing).into_iter().map(|(label, url)| format!("{label}: {url}"));
         let parts = [
             message.headline.clone(),
             links.collect::<Vec<_>>().join("\n"),
@@ -89,8 +102,9 @@ impl Channel for TelegramConfig {
         let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
 
         // Without a `parse_mode` Telegram ignores markup, so only `@` mentions need escaping.
-        let text =
-            escape_and_truncate(&parts.join("\n\n"), MAX_TELEGRAM_CHARS, |c| (c == '@').then_some("@\u{200b}"));
+        let text = escape_and_truncate(&parts.join("\n\n"), MAX_TELEGRAM_CHARS, |c| {
+            (c == '@').then_some("@\u{200b}")
+        });
         let mut body = json!({
             "chat_id": self.chat_id,
             "text": text,
@@ -121,7 +135,9 @@ impl Channel for TelegramConfig {
         let body: Value = serde_json::from_str(&response.body).unwrap_or_default();
         let description = body["description"].as_str().unwrap_or_default();
         let parameters = &body["parameters"];
-        let gone = |reason: &str| AttemptResult::Gone { error: format!("{reason} ({})", response.description) };
+        let gone = |reason: &str| AttemptResult::Gone {
+            error: format!("{reason} ({})", response.description),
+        };
         if let Some(id) = parameters["migrate_to_chat_id"].as_i64() {
             return gone(&format!("the group has a new id: change chat_id to {id}"));
         }
@@ -129,7 +145,9 @@ impl Channel for TelegramConfig {
         match response.status {
             401 | 404 => gone("Telegram does not know this bot's token"),
             403 => gone("the bot may not write into this chat"),
-            400 if description.contains("chat not found") => gone("the bot does not know this chat"),
+            400 if description.contains("chat not found") => {
+                gone("the bot does not know this chat")
+            }
             429 => {
                 let requested_delay = parameters["retry_after"].as_u64().map(Duration::from_secs);
                 let retry_after = requested_delay.or(response.retry_after);

@@ -1,11 +1,11 @@
 //! The `twilio` channel, which sends each recipient an SMS or reads the notification aloud in a
 //! phone call.
 
-use super::webhook::validate_url;
 use super::formatting::{Urgency, escape_and_truncate, page_url, urgency};
-use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, string_or_list};
+use super::webhook::validate_url;
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, string_or_list, validate_key};
 use crate::notification::limits::{MAX_PHONE_RECIPIENTS, MAX_SMS_TEXT_CHARS};
-use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -16,7 +16,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 const VALIDITY_PERIOD_SECS: &str = "900";
 /// Twilio's error code for a US SMS sent from a number without a registered campaign.
 const UNREGISTERED_SENDER_CODE: u32 = 30_034;
-const INVALID_NUMBER_MESSAGE: &str = "must be a phone number with its country, such as +4915112345678";
+const INVALID_NUMBER_MESSAGE: &str =
+    "must be a phone number with its country, such as +4915112345678";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -84,10 +85,10 @@ impl Channel for TwilioConfig {
         problems.extend(self.api_key.as_ref().and_then(|key| validate_key("config.api_key", key)));
         problems.extend(validate_key("config.token", &self.token));
         problems.extend(if self.call && !is_phone_number(&self.from) {
-Some(FieldProblem::new("config.from", INVALID_NUMBER_MESSAGE))
-} else {
-super::validate_password("config.from", &self.from)
-});
+            Some(FieldProblem::new("config.from", INVALID_NUMBER_MESSAGE))
+        } else {
+            super::validate_password("config.from", &self.from)
+        });
 
         if !(1..=MAX_PHONE_RECIPIENTS).contains(&self.to.len()) {
             problems.push(FieldProblem::new(
@@ -97,9 +98,9 @@ super::validate_password("config.from", &self.from)
             return problems;
         }
         let invalid = self.to.iter().enumerate().filter(|(_, number)| !is_phone_number(number));
-        problems.extend(
-            invalid.map(|(index, _)| FieldProblem::new(format!("config.to[{index}]"), INVALID_NUMBER_MESSAGE)),
-        );
+        problems.extend(invalid.map(|(index, _)| {
+            FieldProblem::new(format!("config.to[{index}]"), INVALID_NUMBER_MESSAGE)
+        }));
         crate::notification::route::report_duplicates(&self.to, "config.to", &mut problems);
         problems
     }
@@ -109,7 +110,11 @@ super::validate_password("config.from", &self.from)
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.token".into(), form: FieldFormat::Secret, text: &mut self.token }]
+        vec![SecretText {
+            field: "config.token".into(),
+            form: FieldFormat::Secret,
+            text: &mut self.token,
+        }]
     }
 
     fn destination(&self) -> Option<&str> {
@@ -124,7 +129,10 @@ super::validate_password("config.from", &self.from)
             fields.push(("Twiml", call_twiml(outgoing)));
             "Calls"
         } else {
-            fields.extend([("Body", sms_text(outgoing)), ("ValidityPeriod", VALIDITY_PERIOD_SECS.to_owned())]);
+            fields.extend([
+                ("Body", sms_text(outgoing)),
+                ("ValidityPeriod", VALIDITY_PERIOD_SECS.to_owned()),
+            ]);
             "Messages"
         };
 
@@ -134,7 +142,9 @@ super::validate_password("config.from", &self.from)
             format!("{base}/2010-04-01/Accounts/{account}/{resource}.json"),
             &fields,
         );
-        Payload::Http(request.with_basic_auth(self.api_key.as_ref().unwrap_or(account), &self.token))
+        Payload::Http(
+            request.with_basic_auth(self.api_key.as_ref().unwrap_or(account), &self.token),
+        )
     }
 
     /// Classifies by status alone, so that an error for one number doesn't disable the whole
@@ -156,7 +166,8 @@ super::validate_password("config.from", &self.from)
         let account = &self.account_sid;
         let url = format!("{base}/2010-04-01/Accounts/{account}/Messages/{sid}.json");
         let request = HttpRequest { method: "GET", ..HttpRequest::form(url, &[]) };
-        is_sms.then(|| request.with_basic_auth(self.api_key.as_ref().unwrap_or(account), &self.token))
+        is_sms
+            .then(|| request.with_basic_auth(self.api_key.as_ref().unwrap_or(account), &self.token))
     }
 
     fn classify_receipt(&self, response: &HttpResponse) -> Option<AttemptResult> {
@@ -188,7 +199,8 @@ super::validate_password("config.from", &self.from)
 /// more than double the cost.
 fn sms_text(outgoing: &OutgoingMessage) -> String {
     let message = &outgoing.message;
-    let text = escape_and_truncate(&message.headline, MAX_SMS_TEXT_CHARS, |_| None).replace('…', "...");
+    let text =
+        escape_and_truncate(&message.headline, MAX_SMS_TEXT_CHARS, |_| None).replace('…', "...");
     let link = message.actions.first().map(|link| link.url.clone()).or_else(|| page_url(message));
     [Some(text), link].into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
@@ -215,11 +227,14 @@ fn is_phone_number(text: &str) -> bool {
 /// unchanged.
 fn normalise_phone_number(text: String) -> String {
     let stripped = text.replace("(0)", "").replace([' ', '-', '(', ')', '.', '/'], "");
-    let number = stripped.strip_prefix("00").map_or_else(|| stripped.clone(), |rest| format!("+{rest}"));
+    let number =
+        stripped.strip_prefix("00").map_or_else(|| stripped.clone(), |rest| format!("+{rest}"));
     if is_phone_number(&number) { number } else { text }
 }
 
-fn deserialize_numbers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+fn deserialize_numbers<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<String>, D::Error> {
     Ok(string_or_list(deserializer)?.into_iter().map(normalise_phone_number).collect())
 }
 

@@ -13,7 +13,7 @@ use crate::notification::{Content, HttpRequest, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
 use crate::time::Timestamp;
 use crate::time_text::rfc3339;
-use hyperverge_protocol::egress::{self, EgressViolation, EgressPolicy};
+use hyperverge_protocol::egress::{self, EgressPolicy, EgressViolation};
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::limits::MAX_TARGET_BYTES;
 use hyperverge_protocol::problem::FieldProblem;
@@ -45,7 +45,11 @@ impl Channel for WebhookConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: FieldFormat::WebhookUrl, text: &mut self.url }]
+        vec![SecretText {
+            field: "config.url".into(),
+            form: FieldFormat::WebhookUrl,
+            text: &mut self.url,
+        }]
     }
 
     fn destination(&self) -> Option<&str> {
@@ -74,14 +78,14 @@ pub(crate) fn validate_url(url: &str) -> Vec<FieldProblem> {
 
     // Private addresses are checked when sending, because the operator may allow them. Cloud
     // metadata services are never allowed, so reject them now.
-    let message = match egress::parse_url(url).map(|url| EgressPolicy::default().check_url_host(&url))
-    {
-        Err(error) => error.to_string(),
-        Ok(Err(EgressViolation::Metadata(_) | EgressViolation::MetadataName(_))) => {
-            "must not be a cloud metadata service".to_owned()
-        }
-        Ok(_) => return Vec::new(),
-    };
+    let message =
+        match egress::parse_url(url).map(|url| EgressPolicy::default().check_url_host(&url)) {
+            Err(error) => error.to_string(),
+            Ok(Err(EgressViolation::Metadata(_) | EgressViolation::MetadataName(_))) => {
+                "must not be a cloud metadata service".to_owned()
+            }
+            Ok(_) => return Vec::new(),
+        };
     vec![FieldProblem::new("config.url", message)]
 }
 

@@ -3,8 +3,8 @@
 
 use crate::ids::IncidentId;
 use crate::notification::{
-    DeliveryContext, Notice, NoticeAffectedMonitors, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeRegion,
-    NoticeSubject, OutgoingMessage, CurrentIncidentState, explain_reason,
+    CurrentIncidentState, DeliveryContext, Notice, NoticeAffectedMonitors, NoticeFollowUp,
+    NoticeGroup, NoticeKind, NoticeRegion, NoticeSubject, OutgoingMessage, explain_reason,
 };
 use crate::time_text::rfc3339;
 use serde::Serialize;

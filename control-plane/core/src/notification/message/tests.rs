@@ -3,7 +3,7 @@
 use super::*;
 use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeSubject;
-use crate::recovery::{ResolutionOutcome, StoredResolution, ClosureReason};
+use crate::recovery::{ClosureReason, ResolutionOutcome, StoredResolution};
 use crate::time::units::{ms, ts};
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -65,7 +65,8 @@ fn notice(kind: NoticeKind) -> Notice {
 fn confirmed_outage_omits_agent_advice() {
     let mut notice = notice(NoticeKind::Opened);
     notice.regions[1] = region("us-east", "unknown", Some("pending"));
-    let has_advice = |notice: &Notice| build_facts(notice, None).iter().any(|fact| fact.label == "To do");
+    let has_advice =
+        |notice: &Notice| build_facts(notice, None).iter().any(|fact| fact.label == "To do");
     assert!(!has_advice(&notice));
     notice.scope = "local".into();
     assert!(has_advice(&notice), "the region without data keeps it from its quorum");
@@ -168,7 +169,8 @@ fn on_time_context(notice: &Notice) -> DeliveryContext {
 #[test]
 fn headline_includes_cause_and_region_count() {
     let opening = notice(NoticeKind::Opened);
-    let headline = |notice: &Notice| compose(notice, Some(&opening), &on_time_context(notice)).headline;
+    let headline =
+        |notice: &Notice| compose(notice, Some(&opening), &on_time_context(notice)).headline;
     let topic = "checkout-api: connection refused, 2 of 3 regions";
     assert_eq!(headline(&opening), format!("[DOWN] {topic}"));
 
@@ -177,7 +179,9 @@ fn headline_includes_cause_and_region_count() {
     assert_eq!(headline(&widened), "[DOWN] checkout-api: connection refused, 3 of 3 regions");
     assert_eq!(headline(&notice(NoticeKind::Resolved)), format!("[RESOLVED] {topic}"));
 
-    let end = Some(StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Disabled)).into());
+    let end = Some(
+        StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Disabled)).into(),
+    );
     let paused = Notice { end, ..notice(NoticeKind::Resolved) };
     assert_eq!(headline(&paused), format!("[RESOLVED] no longer watched: {topic}"));
 

@@ -1,7 +1,7 @@
 //! Finds the channels that should have an alert for an incident but don't have one yet.
 
 use super::sent::SentAlerts;
-use super::{AlertKey, AlertSnapshot, Reconciler, AlertMembership, AlertLevel, SeverityChange};
+use super::{AlertKey, AlertLevel, AlertMembership, AlertSnapshot, Reconciler, SeverityChange};
 use crate::correlation::{Scope, Verdict};
 use crate::ids::ChannelId;
 use crate::incident::{Finding, Incident, IncidentState, Track, severity_with_cause};
@@ -24,7 +24,10 @@ impl AlertSnapshot {
     /// Returns `true` if the incident was announced since the last reconciliation. Such an incident
     /// needs an alert even if it is already resolved.
     fn is_newly_announced(&self, incident: &Incident) -> bool {
-        incident.announcement.zip(self.announced_since).is_some_and(|(announcement, since)| announcement.at >= since)
+        incident
+            .announcement
+            .zip(self.announced_since)
+            .is_some_and(|(announcement, since)| announcement.at >= since)
             && !self.legacy_announcements.contains_key(&incident.id)
     }
 
@@ -39,7 +42,8 @@ impl AlertSnapshot {
     }
 
     pub(super) fn mute_state(&self, incident: &Incident, now: Timestamp) -> MuteState {
-        let is_open_and_idle = incident.resolved_at.is_none() && !self.pending.contains(&incident.id);
+        let is_open_and_idle =
+            incident.resolved_at.is_none() && !self.pending.contains(&incident.id);
         let Some(announcement) = incident.announcement.filter(|_| is_open_and_idle) else {
             return MuteState::Muted(None);
         };
@@ -65,8 +69,13 @@ impl AlertSnapshot {
 ///
 /// An acknowledgement only covers the severity that users were notified of, so a higher severity
 /// must be acknowledged again.
-pub(super) fn update_severities(snapshot: &mut AlertSnapshot, sent: &SentAlerts, now: Timestamp) -> Vec<SeverityChange> {
-    let open_incidents = snapshot.paging.incidents.values().filter(|incident| incident.resolved_at.is_none());
+pub(super) fn update_severities(
+    snapshot: &mut AlertSnapshot,
+    sent: &SentAlerts,
+    now: Timestamp,
+) -> Vec<SeverityChange> {
+    let open_incidents =
+        snapshot.paging.incidents.values().filter(|incident| incident.resolved_at.is_none());
     let changes = open_incidents.filter_map(|incident| {
         let severity = snapshot.paging.monitor(incident).map_or(incident.severity, |monitor| {
             let state = (incident.verdict, incident.scope);
@@ -112,10 +121,11 @@ impl Reconciler<'_> {
                 self.schedule_at(incident, at);
             }
 
-            let is_being_handled =
-                incident.state != IncidentState::Open && sent.for_incident(incident.id).next().is_some();
+            let is_being_handled = incident.state != IncidentState::Open
+                && sent.for_incident(incident.id).next().is_some();
             let channels = if snapshot.is_newly_announced(incident) {
-                self.recipients.channels_for_incident(&snapshot.paging, &self.as_announced(incident))
+                self.recipients
+                    .channels_for_incident(&snapshot.paging, &self.as_announced(incident))
             } else if mute_state == MuteState::Unmuted && !is_being_handled {
                 self.channels_to_notify(incident, sent)
             } else {
@@ -144,7 +154,9 @@ impl Reconciler<'_> {
     /// scope are not notified.
     fn channels_to_notify(&self, incident: &Incident, sent: &SentAlerts) -> Vec<ChannelId> {
         let mut channels = self.recipients.channels_for_incident(&self.snapshot.paging, incident);
-        if incident.scope != Scope::Global && sent.for_incident(incident.id).any(|row| row.level.is_global) {
+        if incident.scope != Scope::Global
+            && sent.for_incident(incident.id).any(|row| row.level.is_global)
+        {
             let global_channels = self.channels_if_global(incident);
             channels.retain(|channel| global_channels.contains(channel));
         }
@@ -158,7 +170,12 @@ impl Reconciler<'_> {
     }
 
     /// Adds the incident to an alert on the channel, unless it already belongs to one.
-    pub(super) fn add_to_alert(&mut self, sent: &mut SentAlerts, incident: &Incident, channel_id: ChannelId) {
+    pub(super) fn add_to_alert(
+        &mut self,
+        sent: &mut SentAlerts,
+        incident: &Incident,
+        channel_id: ChannelId,
+    ) {
         if sent.contains(incident.id, channel_id)
             || incident.details.exempt_channels.contains(&channel_id)
             || (incident.resolved_at.is_some() && sent.has_ended(incident.id, channel_id))

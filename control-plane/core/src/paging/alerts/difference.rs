@@ -11,7 +11,7 @@
 //! | The channel's reminder is due | `reminder` |
 
 use super::desired::MuteState;
-use super::{AlertKey, AlertMessage, Reconciler, AlertMembership, AlertLevel};
+use super::{AlertKey, AlertLevel, AlertMembership, AlertMessage, Reconciler};
 use crate::incident::{Finding, Incident};
 use crate::notification::{NoticeFollowUp, NoticeKind};
 use crate::paging::{MIN_GROUP_UPDATE_INTERVAL, StoredGroup};
@@ -58,12 +58,13 @@ impl<'a> Reconciler<'a> {
         step: Option<NoticeFollowUp>,
     ) {
         let Some(alert) = self.build_alert(key, rows) else { return };
-        let incidents: Vec<&Incident> = alert.members.iter().map(|member| member.incident).collect();
+        let incidents: Vec<&Incident> =
+            alert.members.iter().map(|member| member.incident).collect();
         let message = if alert.members.iter().any(Member::is_failing) {
-self.next_message(&alert, &incidents, step)
-} else {
-self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
-};
+            self.next_message(&alert, &incidents, step)
+        } else {
+            self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
+        };
         let queued = message.map(|(kind, follow_up)| {
             self.due_reminder(key.channel_id, &incidents, (self.now, true));
             (kind, self.queue_message(&alert, kind, follow_up))
@@ -86,7 +87,8 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
         let to_member = |sent: AlertMembership| {
             let incident = snapshot.paging.incidents.get(&sent.incident_id)?;
             let is_notifiable = snapshot.mute_state(incident, self.now) == MuteState::Unmuted;
-            let raised_level = Some(AlertLevel::from_incident(incident)).filter(|level| is_notifiable && level.exceeds(sent.level));
+            let raised_level = Some(AlertLevel::from_incident(incident))
+                .filter(|level| is_notifiable && level.exceeds(sent.level));
             Some(Member { incident, sent, is_notifiable, raised_level })
         };
         let mut members: Vec<Member<'a>> = rows.into_iter().filter_map(to_member).collect();
@@ -95,7 +97,8 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
         });
 
         let member_groups = members.iter().filter_map(|member| snapshot.group_of(member.incident));
-        let mut candidates = member_groups.chain(snapshot.groups.values().filter(|_| members.len() > 1));
+        let mut candidates =
+            member_groups.chain(snapshot.groups.values().filter(|_| members.len() > 1));
         let group = candidates.find(|group| group.lead_incident_id == key.lead);
         let group = group.filter(|_| !self.recipients.is_per_incident(key.channel_id));
         Some(Alert { key, lead: snapshot.paging.incidents.get(&key.lead)?, group, members })
@@ -111,13 +114,17 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
 
         let has_open_members = |group: &&StoredGroup| {
             let mut incidents = self.incidents_by_group.get(&group.id).into_iter().flatten();
-            incidents.any(|incident| group.has_member(incident) && !snapshot.is_resolution_announced(incident))
+            incidents.any(|incident| {
+                group.has_member(incident) && !snapshot.is_resolution_announced(incident)
+            })
         };
         let Some(group) = alert.group.filter(has_open_members) else { return true };
 
-        let last_resolved_at = alert.members.iter().filter_map(|member| member.incident.resolved_at).max();
+        let last_resolved_at =
+            alert.members.iter().filter_map(|member| member.incident.resolved_at).max();
         let wait = group.interval_ms.min(MAX_GROUP_RECOVERY_INTERVAL) + GROUP_RECOVERY_MARGIN;
-        let Some(last_resolved_at) = last_resolved_at.filter(|at| (TimeDelta::ZERO..wait).contains(&(self.now - *at)))
+        let Some(last_resolved_at) =
+            last_resolved_at.filter(|at| (TimeDelta::ZERO..wait).contains(&(self.now - *at)))
         else {
             return true;
         };
@@ -132,14 +139,18 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
         step: Option<NoticeFollowUp>,
     ) -> Option<(NoticeKind, Option<NoticeFollowUp>)> {
         let notified = || alert.members.iter().filter(|member| !member.is_new());
-        let Some(sent_level) = notified().map(|member| member.sent.level).reduce(AlertLevel::at_least) else {
+        let Some(sent_level) =
+            notified().map(|member| member.sent.level).reduce(AlertLevel::at_least)
+        else {
             return Some((NoticeKind::Opened, step));
         };
 
-        let changed =
-            alert.members.iter().filter(|member| member.is_notifiable && (member.is_new() || member.raised_level.is_some()));
-        let higher_levels =
-            changed.map(|member| AlertLevel::from_incident(member.incident)).filter(|level| level.is_worse_than(sent_level));
+        let changed = alert.members.iter().filter(|member| {
+            member.is_notifiable && (member.is_new() || member.raised_level.is_some())
+        });
+        let higher_levels = changed
+            .map(|member| AlertLevel::from_incident(member.incident))
+            .filter(|level| level.is_worse_than(sent_level));
         if let Some(finding) = higher_levels.map(|level| level.finding).max() {
             return Some((
                 if finding > sent_level.finding { NoticeKind::Opened } else { NoticeKind::Widened },
@@ -153,7 +164,8 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
             .map(|entry| entry.at)
             .filter(|at| (TimeDelta::ZERO..MIN_GROUP_UPDATE_INTERVAL).contains(&(self.now - *at)));
         if let Some(new_member) = alert.members.iter().find(|member| member.is_new()) {
-            match recently_sent_at.filter(|_| step.is_none() && notified().any(Member::is_failing)) {
+            match recently_sent_at.filter(|_| step.is_none() && notified().any(Member::is_failing))
+            {
                 Some(at) => self.schedule_at(new_member.incident, at + MIN_GROUP_UPDATE_INTERVAL),
                 None => return Some((NoticeKind::Widened, step)),
             }
@@ -163,13 +175,17 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
             return Some((NoticeKind::Reminder, step));
         }
 
-        let is_human_facing =
-            self.recipients.channels.get(&alert.key.channel_id).is_some_and(|channel| channel.is_human_facing);
+        let is_human_facing = self
+            .recipients
+            .channels
+            .get(&alert.key.channel_id)
+            .is_some_and(|channel| channel.is_human_facing);
         if has_widened(alert) && !(is_human_facing && recently_sent_at.is_some()) {
             return Some((NoticeKind::Widened, None));
         }
 
-        let last_message = outbox.map_or((Timestamp::UNIX_EPOCH, false), |entry| (entry.at, entry.is_pending));
+        let last_message =
+            outbox.map_or((Timestamp::UNIX_EPOCH, false), |entry| (entry.at, entry.is_pending));
         self.due_reminder(alert.key.channel_id, incidents, last_message)
             .map(|follow_up| (NoticeKind::Reminder, Some(follow_up)))
     }
@@ -181,7 +197,10 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
         kind: NoticeKind,
         follow_up: Option<NoticeFollowUp>,
     ) -> i64 {
-        let reason = match follow_up.as_ref().and_then(|follow_up| follow_up.step.zip(follow_up.route.as_ref())) {
+        let reason = match follow_up
+            .as_ref()
+            .and_then(|follow_up| follow_up.step.zip(follow_up.route.as_ref()))
+        {
             Some((step, route)) => format!("step {step} of the route {route}"),
             None => kind.to_string(),
         };
@@ -192,9 +211,13 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
         self.notified_groups.extend(alert.group.map(|group| group.id));
 
         let is_first_report = |member: &&Member<'_>| {
-            member.is_new() || member.raised_level.is_some_and(|level| level.finding > member.sent.level.finding)
+            member.is_new()
+                || member
+                    .raised_level
+                    .is_some_and(|level| level.finding > member.sent.level.finding)
         };
-        let new_incidents = alert.members.iter().filter(is_first_report).map(|member| member.incident.id).collect();
+        let new_incidents =
+            alert.members.iter().filter(is_first_report).map(|member| member.incident.id).collect();
         let event_number = notice.event_number;
         self.changes.messages.push(AlertMessage { channel_id, notice, new_incidents });
         event_number
@@ -206,14 +229,18 @@ self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
 fn has_widened(alert: &Alert<'_>) -> bool {
     let notified = || alert.members.iter().filter(|member| !member.is_new());
     let worsened = || notified().filter_map(|member| Some((member, member.raised_level?)));
-    let has_relapsed =
-        |member: &Member<'_>| member.raised_level.is_some_and(|level| level.relapses > member.sent.level.relapses);
-    let is_down =
-        |member: &Member<'_>| member.is_failing() && member.incident.finding() == Finding::Down && !has_relapsed(member);
+    let has_relapsed = |member: &Member<'_>| {
+        member.raised_level.is_some_and(|level| level.relapses > member.sent.level.relapses)
+    };
+    let is_down = |member: &Member<'_>| {
+        member.is_failing() && member.incident.finding() == Finding::Down && !has_relapsed(member)
+    };
 
     let became_global = worsened().any(|(member, level)| level.has_spread(member.sent.level))
         && !notified().any(|member| member.sent.level.is_global);
     became_global
-        || notified().filter(|member| has_relapsed(member)).any(|member| member.incident.id == alert.key.lead)
+        || notified()
+            .filter(|member| has_relapsed(member))
+            .any(|member| member.incident.id == alert.key.lead)
         || (notified().any(has_relapsed) && !notified().any(is_down))
 }

@@ -3,8 +3,8 @@
 //! A step is complete once its channel has a message created at or after the step's due time. The
 //! escalation timer is paused while a silence or maintenance window covers the incident.
 
-use super::sent::SentAlerts;
 use super::desired::{MuteState, UNSTABLE_RECHECK_DELAY};
+use super::sent::SentAlerts;
 use super::{AlertKey, Reconciler};
 use crate::ids::{ChannelId, IncidentId, MonitorId};
 use crate::incident::{Incident, IncidentState};
@@ -31,7 +31,9 @@ impl<'a> Reconciler<'a> {
         for route in self.recipients.routes.iter().filter(|route| !route.escalate.is_empty()) {
             let Some(since) = route.active_since(self.now) else { continue };
             let mut by_lead: BTreeMap<IncidentId, Vec<&Incident>> = BTreeMap::new();
-            for incident in snapshot.paging.incidents.values().filter(|incident| self.needs_attention(incident)) {
+            for incident in
+                snapshot.paging.incidents.values().filter(|incident| self.needs_attention(incident))
+            {
                 if route.matcher.mismatches(&snapshot.paging.routing_facts(incident)).is_empty() {
                     by_lead.entry(snapshot.lead_id(incident)).or_default().push(incident);
                 }
@@ -52,7 +54,9 @@ impl<'a> Reconciler<'a> {
     ) {
         let snapshot = self.snapshot;
         let recipients = self.recipients;
-        let Some(first) = matched.iter().min_by_key(|incident| announced_at(incident)) else { return };
+        let Some(first) = matched.iter().min_by_key(|incident| announced_at(incident)) else {
+            return;
+        };
         let incident_ids = [first.id, snapshot.lead_id(first)].map(IncidentId::as_uuid);
         let ids = first.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
         let paused = ids.filter_map(|id| snapshot.suppressed_periods.get(&id)).flatten();
@@ -96,7 +100,8 @@ impl<'a> Reconciler<'a> {
         members: &[&'a Incident],
         (last_message_at, is_pending): (Timestamp, bool),
     ) -> Option<NoticeFollowUp> {
-        let channel = self.recipients.channels.get(&channel_id).filter(|channel| !channel.is_disabled)?;
+        let channel =
+            self.recipients.channels.get(&channel_id).filter(|channel| !channel.is_disabled)?;
         let due_at = last_message_at + channel.remind_every?;
         let needs_reminder = |incident: &&&Incident| {
             incident.monitor_id().is_some()
@@ -104,10 +109,14 @@ impl<'a> Reconciler<'a> {
                 && self.needs_attention(incident)
                 && self.is_responsible(incident, channel_id)
         };
-        let first = members.iter().filter(needs_reminder).min_by_key(|incident| announced_at(incident))?;
+        let first =
+            members.iter().filter(needs_reminder).min_by_key(|incident| announced_at(incident))?;
 
         if due_at > self.now || is_pending {
-            self.schedule_at(first, if due_at > self.now { due_at } else { self.now + UNSTABLE_RECHECK_DELAY });
+            self.schedule_at(
+                first,
+                if due_at > self.now { due_at } else { self.now + UNSTABLE_RECHECK_DELAY },
+            );
             return None;
         }
         if self.is_awaiting_results(members) {
@@ -140,7 +149,9 @@ impl<'a> Reconciler<'a> {
         let steps = routes.into_iter().flat_map(|route| &route.escalate);
         recipients.channels_for_incident(paging, incident).contains(&channel_id)
             || self.channels_if_global(incident).contains(&channel_id)
-            || steps.flat_map(|step| recipients.channels_by_name(&step.channels)).any(|id| id == channel_id)
+            || steps
+                .flat_map(|step| recipients.channels_by_name(&step.channels))
+                .any(|id| id == channel_id)
     }
 }
 
@@ -149,7 +160,11 @@ fn announced_at(incident: &Incident) -> Timestamp {
 }
 
 /// Returns the time at which `delay` will have elapsed since `from`, not counting time in `pauses`.
-fn deadline_excluding_pauses(from: Timestamp, delay: TimeDelta, pauses: &[Range<Timestamp>]) -> Timestamp {
+fn deadline_excluding_pauses(
+    from: Timestamp,
+    delay: TimeDelta,
+    pauses: &[Range<Timestamp>],
+) -> Timestamp {
     let mut cursor = from;
     let mut remaining = delay;
     for pause in pauses {

@@ -52,7 +52,8 @@ pub fn forecast(
     snapshot.outbox.values_mut().for_each(|outbox| outbox.is_pending = false);
 
     let is_relevant = |incident: &&Incident| {
-        incident.resolved_at.is_none() && [incident.id, snapshot.lead_id(incident)].contains(&incident_id)
+        incident.resolved_at.is_none()
+            && [incident.id, snapshot.lead_id(incident)].contains(&incident_id)
     };
     let open: Vec<&Incident> = snapshot.paging.incidents.values().filter(is_relevant).collect();
     let unacknowledged = open.iter().filter(|incident| incident.state == IncidentState::Open);
@@ -64,13 +65,21 @@ pub fn forecast(
     without_reminders.channels.values_mut().for_each(|channel| channel.remind_every = None);
     let has_steps = recipients.routes.iter().any(|route| !route.escalate.is_empty());
     let has_reminders = recipients.channels.values().any(|channel| channel.remind_every.is_some());
-    let search = |recipients, is_escalation| find_next_follow_up(snapshot.clone(), recipients, (&ids, is_escalation), now);
+    let search = |recipients, is_escalation| {
+        find_next_follow_up(snapshot.clone(), recipients, (&ids, is_escalation), now)
+    };
 
     Forecast {
         unacknowledged: ids.len(),
         acknowledged: open.len() - ids.len(),
-        suppression: open.iter().map(|incident| snapshot.active_suppression(incident, now)).min().flatten(),
-        escalation: (has_steps && !ids.is_empty()).then(|| search(without_reminders, true)).flatten(),
+        suppression: open
+            .iter()
+            .map(|incident| snapshot.active_suppression(incident, now))
+            .min()
+            .flatten(),
+        escalation: (has_steps && !ids.is_empty())
+            .then(|| search(without_reminders, true))
+            .flatten(),
         reminder: (has_reminders && !ids.is_empty())
             .then(|| search(recipients.clone(), false))
             .flatten(),
@@ -93,9 +102,12 @@ fn find_next_follow_up(
 
         let rows = snapshot.sent.iter().filter(|row| ids.contains(&row.incident_id));
         let alerts: BTreeSet<AlertKey> = rows.map(|row| row.key).collect();
-        let messages = changes.messages.iter().filter(|message| alerts.contains(&alert_key(message)));
-        let follow_ups = messages.filter_map(|message| Some((message.channel_id, message.notice.follow_up.as_ref()?)));
-        let follow_ups: Vec<_> = follow_ups.filter(|(_, follow_up)| follow_up.step.is_some() == is_escalation).collect();
+        let messages =
+            changes.messages.iter().filter(|message| alerts.contains(&alert_key(message)));
+        let follow_ups = messages
+            .filter_map(|message| Some((message.channel_id, message.notice.follow_up.as_ref()?)));
+        let follow_ups: Vec<_> =
+            follow_ups.filter(|(_, follow_up)| follow_up.step.is_some() == is_escalation).collect();
         if let Some((_, last)) = follow_ups.iter().max_by_key(|(_, follow_up)| follow_up.step) {
             let channels = follow_ups.iter().map(|(channel_id, _)| *channel_id).collect();
             return Some(FollowUp { at, channels, route: last.route.clone(), step: last.step });

@@ -18,12 +18,12 @@
 //! Reconciling again has no effect until the state changes or a time in [`AlertChanges::due`] is
 //! reached.
 
+mod desired;
 mod difference;
 mod escalation;
 mod forecast;
-mod sent;
 mod old_rows;
-mod desired;
+mod sent;
 mod wording;
 
 use super::{PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote};
@@ -39,7 +39,7 @@ use uuid::Uuid;
 
 pub use escalation::RESUME_GRACE_PERIOD;
 pub use forecast::{FORECAST_HORIZON, FollowUp, Forecast, forecast};
-pub use sent::{AlertKey, AlertMembership, AlertLevel, ReconcileRequest, Outbox};
+pub use sent::{AlertKey, AlertLevel, AlertMembership, Outbox, ReconcileRequest};
 
 /// The state needed to reconcile a set of incidents, including all other incidents that share a
 /// group or alert with them.
@@ -161,7 +161,16 @@ impl<'a> Reconciler<'a> {
             }
         }
         let (events, notified_groups) = Default::default();
-        Self { snapshot, recipients, public_url, now, incidents_by_group, events, notified_groups, changes }
+        Self {
+            snapshot,
+            recipients,
+            public_url,
+            now,
+            incidents_by_group,
+            events,
+            notified_groups,
+            changes,
+        }
     }
 
     /// Schedules another reconciliation of the incident and its group, no later than `at`.
@@ -172,9 +181,15 @@ impl<'a> Reconciler<'a> {
 
     /// Returns the timeline event number for a message. Channels that are notified for the same
     /// reason share an event.
-    fn assign_event_number(&mut self, lead: &Incident, channel_id: ChannelId, reason: String) -> i64 {
+    fn assign_event_number(
+        &mut self,
+        lead: &Incident,
+        channel_id: ChannelId,
+        reason: String,
+    ) -> i64 {
         let events = self.events.entry(lead.id).or_default();
-        let index = events.iter().position(|(existing, _)| *existing == reason).unwrap_or(events.len());
+        let index =
+            events.iter().position(|(existing, _)| *existing == reason).unwrap_or(events.len());
         if index == events.len() {
             events.push((reason, Vec::new()));
         }
@@ -198,7 +213,9 @@ impl<'a> Reconciler<'a> {
             }
         }
 
-        for change in self.changes.severity_changes.iter().filter(|change| change.needs_acknowledgement) {
+        for change in
+            self.changes.severity_changes.iter().filter(|change| change.needs_acknowledgement)
+        {
             let summary =
                 format!("It is {} now, so it needs a new acknowledgement", change.severity);
             self.changes.notes.push(TimelineNote::new(
@@ -218,7 +235,12 @@ impl<'a> Reconciler<'a> {
 
     /// Builds the timeline event for a message. It says "queued" rather than "notified", because
     /// only the receiver's response confirms delivery.
-    fn timeline_note(&self, incident_id: IncidentId, reason: &str, channels: &[ChannelId]) -> TimelineNote {
+    fn timeline_note(
+        &self,
+        incident_id: IncidentId,
+        reason: &str,
+        channels: &[ChannelId],
+    ) -> TimelineNote {
         let mut channels: Vec<_> =
             channels.iter().filter_map(|id| self.recipients.channels.get(id)).collect();
         channels.sort_by_key(|channel| &channel.name);
@@ -237,7 +259,9 @@ impl<'a> Reconciler<'a> {
             (names, Some(disabled_note)) if names.is_empty() => {
                 ("held", format!("Nobody was notified ({reason}): {disabled_note}"))
             }
-            (names, Some(disabled_note)) => ("paged", format!("Queued for {names} ({reason}); {disabled_note}")),
+            (names, Some(disabled_note)) => {
+                ("paged", format!("Queued for {names} ({reason}); {disabled_note}"))
+            }
         };
 
         let mut evidence =

@@ -3,7 +3,7 @@
 //! This also covers rolling upgrades, during which an older replica may open and resolve alerts.
 
 use super::sent::SentAlerts;
-use super::{AlertChanges, AlertKey, AlertSnapshot, AlertMembership, AlertLevel};
+use super::{AlertChanges, AlertKey, AlertLevel, AlertMembership, AlertSnapshot};
 use crate::ids::IncidentId;
 use crate::incident::{Announcement, Finding};
 use crate::paging::RecipientResolver;
@@ -20,9 +20,11 @@ pub(super) fn reconstruct_sent_alerts(
         snapshot.sent.iter().filter(|row| recipients.channels.contains_key(&row.key.channel_id))
     {
         let resolution_event = snapshot.outbox.get(&row.key).and_then(|outbox| outbox.end_event);
-        let is_ended =
-            row.is_ended || row.event_number.is_some_and(|first_event| resolution_event > Some(first_event));
-        changes.sent.extend((is_ended != row.is_ended).then_some(AlertMembership { is_ended, ..*row }));
+        let is_ended = row.is_ended
+            || row.event_number.is_some_and(|first_event| resolution_event > Some(first_event));
+        changes
+            .sent
+            .extend((is_ended != row.is_ended).then_some(AlertMembership { is_ended, ..*row }));
         sent.insert(AlertMembership { is_ended, ..*row });
     }
 
@@ -62,7 +64,8 @@ pub(super) fn reconstruct_sent_alerts(
 
     for (id, announced_at) in &snapshot.legacy_announcements {
         if let Some(incident) = snapshot.paging.incidents.get_mut(id) {
-            let announcement = Announcement::new(!incident.paged, incident.finding(), *announced_at);
+            let announcement =
+                Announcement::new(!incident.paged, incident.finding(), *announced_at);
             incident.announcement = Some(announcement);
             // Don't store the announcement of a resolved incident without a membership row, because
             // the legacy flags are then the only record that users were notified.

@@ -46,7 +46,8 @@ impl AlertLevel {
         // Use a fixed finding for subjects other than monitors. An offline region is announced
         // again to reach more channels, which must not notify the original channels twice.
         let finding = incident.monitor_id().map_or(Finding::Local, |_| incident.finding());
-        let is_full_outage = finding == Finding::Down && incident.cause.as_deref() != Some(FAILURE_RATE);
+        let is_full_outage =
+            finding == Finding::Down && incident.cause.as_deref() != Some(FAILURE_RATE);
         Self {
             finding,
             severity: incident.severity,
@@ -60,7 +61,9 @@ impl AlertLevel {
     /// Returns `true` if the incident has worsened enough since `previous` to notify users
     /// immediately.
     pub(super) fn is_worse_than(self, previous: Self) -> bool {
-        self.finding > previous.finding || self.severity > previous.severity || self.stage > previous.stage
+        self.finding > previous.finding
+            || self.severity > previous.severity
+            || self.stage > previous.stage
     }
 
     /// Returns `true` if the outage became global because more regions are failing. A region that
@@ -71,7 +74,9 @@ impl AlertLevel {
 
     /// Returns `true` if a channel that was last notified at the `previous` level needs an update.
     pub fn exceeds(self, previous: Self) -> bool {
-        self.is_worse_than(previous) || self.has_spread(previous) || self.relapses > previous.relapses
+        self.is_worse_than(previous)
+            || self.has_spread(previous)
+            || self.relapses > previous.relapses
     }
 
     /// Returns this level with its finding, severity and stage raised to at least those of
@@ -125,13 +130,20 @@ impl SentAlerts {
         self.open.contains_key(&(incident_id, channel_id))
     }
 
-    pub(super) fn for_incident(&self, incident_id: IncidentId) -> impl Iterator<Item = &AlertMembership> {
+    pub(super) fn for_incident(
+        &self,
+        incident_id: IncidentId,
+    ) -> impl Iterator<Item = &AlertMembership> {
         self.open
             .range((incident_id, ChannelId::nil())..=(incident_id, ChannelId::max()))
             .map(|(_, row)| row)
     }
 
-    pub(super) fn alert_key(&self, incident_id: IncidentId, channel_id: ChannelId) -> Option<AlertKey> {
+    pub(super) fn alert_key(
+        &self,
+        incident_id: IncidentId,
+        channel_id: ChannelId,
+    ) -> Option<AlertKey> {
         self.open.get(&(incident_id, channel_id)).map(|row| row.key)
     }
 

@@ -1,7 +1,7 @@
 //! Builds a notification from the current state of an alert's members.
 
 use super::difference::{Alert, Member};
-use super::{Reconciler, AlertMembership};
+use super::{AlertMembership, Reconciler};
 use crate::correlation::Verdict;
 use crate::ids::IncidentId;
 use crate::incident::Incident;
@@ -24,10 +24,16 @@ impl<'a> Reconciler<'a> {
         let primary = primary_incident(alert, is_resolution);
         let mut notice = self.snapshot.paging.build_notice(primary, kind, self.public_url);
 
-        let notified_severity =
-            alert.members.iter().filter(|member| !member.is_new()).map(|member| member.sent.level.severity).max();
-        notice.severity_increased = !is_resolution && notified_severity.is_some_and(|notified| primary.severity > notified);
-        (notice.incident_id, notice.opening_included) = (alert.key.lead, is_resolution && is_first_message);
+        let notified_severity = alert
+            .members
+            .iter()
+            .filter(|member| !member.is_new())
+            .map(|member| member.sent.level.severity)
+            .max();
+        notice.severity_increased =
+            !is_resolution && notified_severity.is_some_and(|notified| primary.severity > notified);
+        (notice.incident_id, notice.opening_included) =
+            (alert.key.lead, is_resolution && is_first_message);
         if let Some((base_url, _)) = notice.incident_url.rsplit_once('#') {
             notice.incident_url = format!("{base_url}#incident-{}", alert.key.lead);
         }
@@ -39,17 +45,36 @@ impl<'a> Reconciler<'a> {
 
         // A recovery notification lists only resolved incidents, so include the members routed to
         // other channels only once the whole group is resolved.
-        notice.is_partial = is_resolution && incidents.iter().any(|incident| incident.resolved_at.is_none());
+        notice.is_partial =
+            is_resolution && incidents.iter().any(|incident| incident.resolved_at.is_none());
         let incidents = if notice.is_partial { alert_incidents().collect() } else { incidents };
-        let started_at =
-            incidents.iter().filter(|incident| !is_suppressed_dependant(group, incident)).map(|incident| incident.started_at).min();
+        let started_at = incidents
+            .iter()
+            .filter(|incident| !is_suppressed_dependant(group, incident))
+            .map(|incident| incident.started_at)
+            .min();
         let latest_incidents = latest_per_subject(incidents);
 
-        let new_members = alert.members.iter().filter(|member| member.is_new() && !is_first_message && !is_resolution);
+        let new_members = alert
+            .members
+            .iter()
+            .filter(|member| member.is_new() && !is_first_message && !is_resolution);
         let new_ids = new_members.map(|member| member.incident.id).collect();
         notice.group = (latest_incidents.len() > 1).then(|| {
-            let context_ids = if is_resolution { BTreeSet::new() } else { self.context_member_ids(alert, &latest_incidents) };
-            NoticeGroup { started_at, ..build_notice_group(group, latest_incidents, (&new_ids, &context_ids), is_resolution) }
+            let context_ids = if is_resolution {
+                BTreeSet::new()
+            } else {
+                self.context_member_ids(alert, &latest_incidents)
+            };
+            NoticeGroup {
+                started_at,
+                ..build_notice_group(
+                    group,
+                    latest_incidents,
+                    (&new_ids, &context_ids),
+                    is_resolution,
+                )
+            }
         });
         notice
     }
@@ -59,11 +84,14 @@ impl<'a> Reconciler<'a> {
     fn context_member_ids(&self, alert: &Alert<'a>, members: &[&Incident]) -> BTreeSet<IncidentId> {
         let is_open_on_channel =
             |row: &&AlertMembership| row.key.channel_id == alert.key.channel_id && !row.is_ended;
-        let sent_ids = self.snapshot.sent.iter().filter(is_open_on_channel).map(|row| row.incident_id);
+        let sent_ids =
+            self.snapshot.sent.iter().filter(is_open_on_channel).map(|row| row.incident_id);
         let alerted_ids: BTreeSet<IncidentId> =
             sent_ids.chain(alert.members.iter().map(|member| member.incident.id)).collect();
         let failing = members.iter().filter(|incident| incident.resolved_at.is_none());
-        let announced = failing.filter(|incident| alert.group.is_some_and(|group| !is_suppressed_dependant(group, incident)));
+        let announced = failing.filter(|incident| {
+            alert.group.is_some_and(|group| !is_suppressed_dependant(group, incident))
+        });
         announced.map(|incident| incident.id).filter(|id| !alerted_ids.contains(id)).collect()
     }
 
@@ -72,10 +100,16 @@ impl<'a> Reconciler<'a> {
     pub(super) fn group_summary(&self, group: &StoredGroup, incidents: &[&Incident]) -> String {
         let latest_incidents = latest_per_subject(incidents.to_vec());
         let is_up = |incident: &Incident| {
-            self.snapshot.paging.monitor(incident).is_some_and(|monitor| monitor.verdict == Verdict::Up)
+            self.snapshot
+                .paging
+                .monitor(incident)
+                .is_some_and(|monitor| monitor.verdict == Verdict::Up)
         };
-        let is_settling = |incident: &Incident| is_open(incident) && incident.flaps && is_up(incident);
-        let (_, summary) = title_and_summary(group, &latest_incidents, |incident| is_open(incident) && !is_settling(incident));
+        let is_settling =
+            |incident: &Incident| is_open(incident) && incident.flaps && is_up(incident);
+        let (_, summary) = title_and_summary(group, &latest_incidents, |incident| {
+            is_open(incident) && !is_settling(incident)
+        });
         match latest_incidents.iter().filter(|incident| is_settling(incident)).count() {
             0 => summary,
             1 => format!("{summary}; 1 is flapping"),
@@ -91,7 +125,8 @@ fn primary_incident<'a>(alert: &Alert<'a>, is_resolution: bool) -> &'a Incident 
     let rank = |member: &&Member<'a>| {
         let incident = member.incident;
         let is_new_or_worse = member.is_new() || member.raised_level.is_some();
-        let state = (member.is_failing(), member.is_notifiable, incident.severity, incident.finding());
+        let state =
+            (member.is_failing(), member.is_notifiable, incident.severity, incident.finding());
         (!is_resolution).then_some(Reverse((state, incident.id == alert.key.lead, is_new_or_worse)))
     };
     alert.members.iter().min_by_key(rank).map_or(alert.lead, |member| member.incident)
@@ -124,8 +159,9 @@ fn title_and_summary(
 ) -> (String, String) {
     let cause = &group.cause;
     let still_failing = |incident: &&&Incident| is_failing(incident);
-    let is_parent =
-        |incident: &&&Incident| cause.kind == CauseKind::Parent && incident.subject_name == cause.value;
+    let is_parent = |incident: &&&Incident| {
+        cause.kind == CauseKind::Parent && incident.subject_name == cause.value
+    };
     if let Some(parent) = incidents.iter().find(is_parent) {
         let name = &parent.subject_name;
         let failing_count = incidents.iter().filter(still_failing).count();
@@ -137,20 +173,31 @@ fn title_and_summary(
             ),
             (false, _) => {
                 let dependants_text = format_dependants(incidents.len() - 1);
-                (format!("{name} and {dependants_text}"), format!("{name} was down, and with it {dependants_text}"))
+                (
+                    format!("{name} and {dependants_text}"),
+                    format!("{name} was down, and with it {dependants_text}"),
+                )
             }
         };
     }
 
-    let members: Vec<&Incident> = incidents.iter().copied().filter(|incident| !is_suppressed_dependant(group, incident)).collect();
+    let members: Vec<&Incident> = incidents
+        .iter()
+        .copied()
+        .filter(|incident| !is_suppressed_dependant(group, incident))
+        .collect();
     let count = members.len();
     let failing_count = members.iter().filter(still_failing).count();
     let is_outage = members.iter().any(|incident| incident.paged);
-    let verdict =
-        group_verdict(!is_outage, members.iter().all(|incident| incident.verdict == Verdict::Degraded));
+    let verdict = group_verdict(
+        !is_outage,
+        members.iter().all(|incident| incident.verdict == Verdict::Degraded),
+    );
     match failing_count {
         0 => (cause.describe_members(count), cause.resolved_summary(count, verdict)),
-        _ if failing_count == count => (cause.describe_members(count), cause.summary(count, verdict)),
+        _ if failing_count == count => {
+            (cause.describe_members(count), cause.summary(count, verdict))
+        }
         _ => (
             format!("{failing_count} of {}", cause.describe_members(count)),
             format!("{failing_count} of {}", cause.summary(count, verdict)),
@@ -170,12 +217,17 @@ fn build_notice_group(
     // visible.
     let is_truncated = incidents.len() > MAX_NOTICE_MEMBERS;
     incidents.sort_by_key(|incident| {
-        let rank = (!new_ids.contains(&incident.id), incident.resolved_at.is_some(), context_ids.contains(&incident.id));
+        let rank = (
+            !new_ids.contains(&incident.id),
+            incident.resolved_at.is_some(),
+            context_ids.contains(&incident.id),
+        );
         (is_truncated.then_some(rank), incident.started_at, incident.id)
     });
 
     let members = || incidents.iter().filter(|incident| !is_suppressed_dependant(group, incident));
-    let mut new_members: Vec<_> = incidents.iter().filter(|incident| new_ids.contains(&incident.id)).collect();
+    let mut new_members: Vec<_> =
+        incidents.iter().filter(|incident| new_ids.contains(&incident.id)).collect();
     new_members.sort_by_key(|incident| incident.resolved_at.is_some());
 
     NoticeGroup {
@@ -183,12 +235,26 @@ fn build_notice_group(
         cause: format!("{} {}", group.cause.kind, group.cause.value),
         title,
         summary,
-        members: incidents.iter().take(MAX_NOTICE_MEMBERS).map(|incident| incident.subject_name.clone()).collect(),
+        members: incidents
+            .iter()
+            .take(MAX_NOTICE_MEMBERS)
+            .map(|incident| incident.subject_name.clone())
+            .collect(),
         count: incidents.len(),
-        details: incidents.iter().take(MAX_NOTICE_MEMBERS).map(|incident| build_notice_member(incident, context_ids)).collect(),
-        new_members: new_members.iter().take(MAX_NEW_MEMBERS_LISTED).map(|incident| incident.subject_name.clone()).collect(),
+        details: incidents
+            .iter()
+            .take(MAX_NOTICE_MEMBERS)
+            .map(|incident| build_notice_member(incident, context_ids))
+            .collect(),
+        new_members: new_members
+            .iter()
+            .take(MAX_NEW_MEMBERS_LISTED)
+            .map(|incident| incident.subject_name.clone())
+            .collect(),
         new_member_count: new_members.len(),
-        failing_count: Some(incidents.iter().filter(|incident| incident.resolved_at.is_none()).count()),
+        failing_count: Some(
+            incidents.iter().filter(|incident| incident.resolved_at.is_none()).count(),
+        ),
         stopped_count: incidents
             .iter()
             .filter(|incident| incident.details.end.is_some_and(StoredResolution::is_stopped))
@@ -197,7 +263,10 @@ fn build_notice_group(
             .find_map(|incident| incident.details.end.filter(|end| end.reason.is_some()))
             .map(Into::into),
         started_at: None,
-        resolved_at: members().filter_map(|incident| incident.ended_at()).max().filter(|_| is_resolution),
+        resolved_at: members()
+            .filter_map(|incident| incident.ended_at())
+            .max()
+            .filter(|_| is_resolution),
     }
 }
 

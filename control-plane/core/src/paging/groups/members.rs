@@ -6,17 +6,19 @@ use crate::ids::IncidentId;
 use crate::notification::NoticeKind;
 use crate::paging::cause::{self, Cause, CauseKind};
 use crate::paging::stage::NotificationStep;
-use crate::paging::{Candidate, PlannedGroup, GroupRef, GroupJoin};
+use crate::paging::{Candidate, GroupJoin, GroupRef, PlannedGroup};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Planner<'_> {
     pub(super) fn create_group(&mut self, cause: &Cause, members: &[usize], low_priority: bool) {
-        let candidates = || members.iter().map(|position| (*position, &self.input.candidates[*position]));
+        let candidates =
+            || members.iter().map(|position| (*position, &self.input.candidates[*position]));
         // Choose the lead: prefer a member that was already announced, then the first member that
         // is still failing.
         let notified = candidates().find(|(_, member)| member.paged);
         let failing = candidates().find(|(position, _)| self.is_unannounced_failure(*position));
-        let Some((lead_position, lead)) = notified.or(failing).or_else(|| candidates().next()) else {
+        let Some((lead_position, lead)) = notified.or(failing).or_else(|| candidates().next())
+        else {
             return;
         };
 
@@ -32,7 +34,8 @@ impl Planner<'_> {
         }
 
         // Skip members that were announced individually, because they keep their own alerts.
-        let others = candidates().filter(|(position, member)| *position != lead_position && !member.paged);
+        let others =
+            candidates().filter(|(position, member)| *position != lead_position && !member.paged);
         let others: Vec<&Candidate> = others.map(|(_, member)| member).collect();
         let suppressed = self.suppressed_dependants(members);
         self.plan.new_groups.push(PlannedGroup {
@@ -41,7 +44,10 @@ impl Planner<'_> {
             members: others.iter().map(|member| member.incident_id).collect(),
             summary: cause.summary(
                 members.len(),
-                cause::group_verdict(low_priority, candidates().all(|(_, member)| member.is_degraded())),
+                cause::group_verdict(
+                    low_priority,
+                    candidates().all(|(_, member)| member.is_degraded()),
+                ),
             ),
             suppressed,
             is_low_priority: low_priority,
@@ -54,7 +60,10 @@ impl Planner<'_> {
 
     pub(super) fn is_unannounced_failure(&self, position: usize) -> bool {
         use NotificationStep::{Announce, OutagePending, WarningPending};
-        matches!(self.stages[position], Announce { resolved: false, .. } | OutagePending | WarningPending)
+        matches!(
+            self.stages[position],
+            Announce { resolved: false, .. } | OutagePending | WarningPending
+        )
     }
 
     pub(super) fn add_to_group(&mut self, candidate: &Candidate, group: GroupRef) {
@@ -73,7 +82,9 @@ impl Planner<'_> {
     pub(super) fn list_in_parent_group(&mut self, candidate: &Candidate, parent: Option<&str>) {
         let parent = parent.and_then(|name| self.graph.get(name));
         let group = parent.and_then(|parent| self.current_group(parent));
-        if let Some(group) = group.filter(|group| !group.is_low_priority && candidate.group.is_none()) {
+        if let Some(group) =
+            group.filter(|group| !group.is_low_priority && candidate.group.is_none())
+        {
             self.plan.joins.push(GroupJoin {
                 incident_id: candidate.incident_id,
                 group: GroupRef::Existing(group.id),
@@ -86,10 +97,14 @@ impl Planner<'_> {
     /// Announces a candidate that has no common cause, listing any suppressed dependants with it.
     pub(super) fn announce_individually(&mut self, position: usize, low_priority: bool) {
         let candidate = &self.input.candidates[position];
-        let NotificationStep::Announce { event_number, resolved, .. } = self.stages[position] else { return };
+        let NotificationStep::Announce { event_number, resolved, .. } = self.stages[position]
+        else {
+            return;
+        };
         let kind = if resolved { NoticeKind::Resolved } else { NoticeKind::Opened };
 
-        let suppressed = if resolved { Vec::new() } else { self.suppressed_dependants(&[position]) };
+        let suppressed =
+            if resolved { Vec::new() } else { self.suppressed_dependants(&[position]) };
         let group = (!suppressed.is_empty()).then_some(GroupRef::LedBy(candidate.incident_id));
         if !suppressed.is_empty() {
             let cause = Cause::new(CauseKind::Parent, &candidate.name);
@@ -116,9 +131,13 @@ impl Planner<'_> {
                 _ if candidate.group.is_some() => None,
                 NotificationStep::Suppressed { down_parent, .. } => *down_parent,
                 // The candidate has only just failed, so its own announcement isn't due yet.
-                NotificationStep::Idle if candidate.verdict == Verdict::Down && !candidate.paged => {
+                NotificationStep::Idle
+                    if candidate.verdict == Verdict::Down && !candidate.paged =>
+                {
                     let unresolved = Some(candidate).filter(|candidate| !candidate.resolved);
-                    unresolved.and_then(|candidate| self.graph.find_suppression(candidate, self.now)?.down_parent)
+                    unresolved.and_then(|candidate| {
+                        self.graph.find_suppression(candidate, self.now)?.down_parent
+                    })
                 }
                 _ => None,
             };

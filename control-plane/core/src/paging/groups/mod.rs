@@ -4,9 +4,10 @@ mod members;
 mod opening;
 
 use super::parents::DependencyGraph;
-use super::stage::{QUORUM_LOST_REASON, NotificationStep, next_step};
+use super::stage::{NotificationStep, QUORUM_LOST_REASON, next_step};
 use super::{
-    Candidate, DismissedIntents, Group, GroupRef, Input, Plan, PlannedAnnouncement, SuppressedIntents, SuppressionReason,
+    Candidate, DismissedIntents, Group, GroupRef, Input, Plan, PlannedAnnouncement,
+    SuppressedIntents, SuppressionReason,
 };
 use crate::ids::GroupId;
 use crate::notification::NoticeKind;
@@ -27,9 +28,18 @@ pub(super) struct Planner<'a> {
 impl<'a> Planner<'a> {
     pub(super) fn new(input: &'a Input, now: Timestamp) -> Self {
         let graph = DependencyGraph::new(&input.candidates);
-        let stages = input.candidates.iter().map(|candidate| next_step(candidate, &graph, now)).collect();
+        let stages =
+            input.candidates.iter().map(|candidate| next_step(candidate, &graph, now)).collect();
         let groups = input.groups.iter().map(|group| (group.id, group)).collect();
-        Self { input, now, graph, stages, groups, extended_groups: BTreeSet::new(), plan: Plan::default() }
+        Self {
+            input,
+            now,
+            graph,
+            stages,
+            groups,
+            extended_groups: BTreeSet::new(),
+            plan: Plan::default(),
+        }
     }
 
     pub(super) fn run(mut self) -> Plan {
@@ -37,26 +47,43 @@ impl<'a> Planner<'a> {
         let mut warnings = Vec::new();
         for (position, candidate) in self.input.candidates.iter().enumerate() {
             match self.stages[position].clone() {
-                NotificationStep::Idle | NotificationStep::OutagePending | NotificationStep::WarningPending => {}
-                NotificationStep::Discard { explanation: why } => self.discard_intents(candidate, why),
+                NotificationStep::Idle
+                | NotificationStep::OutagePending
+                | NotificationStep::WarningPending => {}
+                NotificationStep::Discard { explanation: why } => {
+                    self.discard_intents(candidate, why)
+                }
                 NotificationStep::BelowQuorum => self.discard_outage_intents(candidate),
                 NotificationStep::Suppressed { until, reason, explanation, down_parent } => {
                     self.suppress(candidate, until, (reason, explanation));
                     self.list_in_parent_group(candidate, down_parent);
                 }
                 NotificationStep::Escalate { event_number: event, low_priority: quiet } => {
-                    self.plan_notification(candidate, event, NoticeKind::Widened, (false, quiet), None);
+                    self.plan_notification(
+                        candidate,
+                        event,
+                        NoticeKind::Widened,
+                        (false, quiet),
+                        None,
+                    );
                 }
                 NotificationStep::Resolve { event_number, low_priority } => {
-                    self.plan_notification(candidate, event_number, NoticeKind::Resolved, (false, low_priority), None);
+                    self.plan_notification(
+                        candidate,
+                        event_number,
+                        NoticeKind::Resolved,
+                        (false, low_priority),
+                        None,
+                    );
                 }
                 NotificationStep::Announce { low_priority: true, .. } => warnings.push(position),
                 NotificationStep::Announce { low_priority: false, .. } => outages.push(position),
             }
         }
 
-        let (late_outages, outages): (Vec<usize>, Vec<usize>) =
-            outages.into_iter().partition(|position| self.input.candidates[*position].detected_late);
+        let (late_outages, outages): (Vec<usize>, Vec<usize>) = outages
+            .into_iter()
+            .partition(|position| self.input.candidates[*position].detected_late);
         self.announce_by_severity(outages, false);
         self.announce_late_outages(late_outages);
         let warnings = self.delay_groupable_warnings(warnings);
@@ -130,11 +157,14 @@ impl<'a> Planner<'a> {
     /// still waiting for its verdict history.
     fn close_resolved_groups(&mut self) {
         let candidates = self.input.candidates.iter().zip(&self.stages);
-        let awaiting_history = candidates.filter(|(candidate, stage)| candidate.resolved && **stage == NotificationStep::Idle);
-        let mut keep_open: BTreeSet<GroupId> = awaiting_history.filter_map(|(candidate, _)| candidate.group).collect();
+        let awaiting_history = candidates
+            .filter(|(candidate, stage)| candidate.resolved && **stage == NotificationStep::Idle);
+        let mut keep_open: BTreeSet<GroupId> =
+            awaiting_history.filter_map(|(candidate, _)| candidate.group).collect();
         keep_open.extend(&self.extended_groups);
         let groups = self.input.groups.iter();
-        let resolved = groups.filter(|group| group.unresolved == 0 && !keep_open.contains(&group.id));
+        let resolved =
+            groups.filter(|group| group.unresolved == 0 && !keep_open.contains(&group.id));
         self.plan.closed_groups.extend(resolved.map(|group| group.id));
     }
 }

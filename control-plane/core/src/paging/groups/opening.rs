@@ -23,10 +23,16 @@ impl<'a> Planner<'a> {
             let candidate = &input.candidates[*position];
             let group = self.find_matching_group(candidate, true);
             let joins_open_group = group.is_some_and(|group| candidate.group != Some(group.id));
-            let Some(until) = warnings.delay_until(candidate, self.now).filter(|_| !joins_open_group) else {
+            let Some(until) =
+                warnings.delay_until(candidate, self.now).filter(|_| !joins_open_group)
+            else {
                 return true;
             };
-            self.suppress(candidate, until, (SuppressionReason::Group, WARNING_DELAY_REASON.to_owned()));
+            self.suppress(
+                candidate,
+                until,
+                (SuppressionReason::Group, WARNING_DELAY_REASON.to_owned()),
+            );
             false
         });
         ready
@@ -51,7 +57,8 @@ impl<'a> Planner<'a> {
             let candidate = &self.input.candidates[*position];
             let group = self.find_matching_group(candidate, low_priority);
             let group = group.filter(|group| candidate.group != Some(group.id));
-            let is_resolved = matches!(self.stages[*position], NotificationStep::Announce { resolved: true, .. });
+            let is_resolved =
+                matches!(self.stages[*position], NotificationStep::Announce { resolved: true, .. });
             // The candidate needs its own notification, so remove it from its current group. That
             // group was either low-priority or only listed the candidate as a dependant.
             if self.current_group(candidate).is_some() {
@@ -70,7 +77,8 @@ impl<'a> Planner<'a> {
         }
 
         pool.extend(
-            self.groupable_candidates(low_priority).filter(|index| self.input.candidates[*index].severity == severity),
+            self.groupable_candidates(low_priority)
+                .filter(|index| self.input.candidates[*index].severity == severity),
         );
         let mut grouped = BTreeSet::new();
         for cluster in find_clusters(self.input, &pool) {
@@ -98,7 +106,11 @@ impl<'a> Planner<'a> {
 
     /// Returns an open group that shares a cause with `candidate` and started at about the same
     /// time.
-    pub(super) fn find_matching_group(&self, candidate: &Candidate, low_priority: bool) -> Option<&'a Group> {
+    pub(super) fn find_matching_group(
+        &self,
+        candidate: &Candidate,
+        low_priority: bool,
+    ) -> Option<&'a Group> {
         let causes = cause::possible_causes(candidate);
         let start = (candidate.started_at, candidate.interval);
         let mut groups = self.input.groups.iter().filter(|group| {
@@ -119,24 +131,29 @@ impl<'a> Planner<'a> {
     /// dependants. A dependant that is still failing after the parent recovers is announced
     /// separately.
     fn is_led_by_parent(&self, group: &Group) -> bool {
-        let mut lead = self.input.candidates.iter().filter(|candidate| candidate.incident_id == group.lead);
+        let mut lead =
+            self.input.candidates.iter().filter(|candidate| candidate.incident_id == group.lead);
         group.cause.kind == CauseKind::Parent
             && lead.next().is_none_or(|lead| lead.name == group.cause.value)
     }
 
     /// Returns the indices of other failing incidents that could join a new group, because they
     /// were announced individually or are due to be announced soon.
-    fn groupable_candidates(&self, low_priority: bool) -> impl Iterator<Item = usize> + use<'_, 'a> {
+    fn groupable_candidates(
+        &self,
+        low_priority: bool,
+    ) -> impl Iterator<Item = usize> + use<'_, 'a> {
         let candidates = self.input.candidates.iter().enumerate();
         let groupable = candidates.filter(move |(position, candidate)| {
-            let is_notified = candidate.paged && !candidate.resolved && candidate.pending.is_empty();
+            let is_notified =
+                candidate.paged && !candidate.resolved && candidate.pending.is_empty();
             let opens_soon = self.stages[*position] == NotificationStep::OutagePending;
             let can_join = self.current_group(candidate).is_none_or(|group| group.is_low_priority);
             if low_priority {
-self.stages[*position] == NotificationStep::WarningPending
-} else {
-(is_notified || opens_soon) && can_join
-}
+                self.stages[*position] == NotificationStep::WarningPending
+            } else {
+                (is_notified || opens_soon) && can_join
+            }
         });
         groupable.map(|(position, _)| position)
     }

@@ -69,10 +69,14 @@ pub fn normalise_hosts(entries: &[String]) -> Result<Vec<String>, Vec<FieldProbl
     let mut hosts = Vec::new();
     let mut problems = Vec::new();
     for (index, text) in entries.iter().enumerate() {
-        match parse_entry(text).map(|(host, is_wildcard)| host.to_canonical_string(if is_wildcard { "*." } else { "" })) {
+        match parse_entry(text).map(|(host, is_wildcard)| {
+            host.to_canonical_string(if is_wildcard { "*." } else { "" })
+        }) {
             Some(host) if hosts.contains(&host) => {}
             Some(host) => hosts.push(host),
-            None => problems.push(FieldProblem::new(format!("hosts[{index}]"), INVALID_HOST_MESSAGE)),
+            None => {
+                problems.push(FieldProblem::new(format!("hosts[{index}]"), INVALID_HOST_MESSAGE))
+            }
         }
     }
     if problems.is_empty() { Ok(hosts) } else { Err(problems) }
@@ -83,8 +87,9 @@ pub(super) fn is_allowed(hosts: &[String], destination: &str) -> bool {
     let Some(destination) = Host::parse(destination) else { return false };
     hosts.iter().filter_map(|text| parse_entry(text)).any(|(host, is_wildcard)| {
         let subdomain = destination.name.strip_suffix(&host.name);
-        subdomain.is_some_and(|prefix| if is_wildcard { prefix.ends_with('.') } else { prefix.is_empty() })
-            && (host.scheme.is_none() || host.scheme == destination.scheme)
+        subdomain.is_some_and(
+            |prefix| if is_wildcard { prefix.ends_with('.') } else { prefix.is_empty() },
+        ) && (host.scheme.is_none() || host.scheme == destination.scheme)
             && (host.port.is_none() || host.port == destination.port)
     })
 }

@@ -11,11 +11,13 @@ mod slots;
 mod tests;
 
 pub use hosts::{MAX_HOSTS, normalise_hosts};
-pub use monitor::{validate_monitor, substitute_monitor_secrets, monitor_references, admin_required_error};
+pub use monitor::{
+    admin_required_error, monitor_references, substitute_monitor_secrets, validate_monitor,
+};
 
 use super::MARKER;
 use hyperverge_protocol::limits::MAX_NAME_BYTES;
-use hyperverge_protocol::placeholders::{url_encode, split_template, secret_name};
+use hyperverge_protocol::placeholders::{secret_name, split_template, url_encode};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 
@@ -88,12 +90,18 @@ fn split_references(text: &str) -> impl Iterator<Item = (&str, Option<(&str, Str
         // Match each `}}` with the closest preceding `{{`, so that the reference in
         // `{"a":{{secret.A}}}` is found.
         let mut search_start = 0;
-        while let Some(end) = remaining[search_start..].find("}}").map(|offset| search_start + offset + 2) {
-            let start = remaining[search_start..end].rfind("{{").map(|offset| search_start + offset);
+        while let Some(end) =
+            remaining[search_start..].find("}}").map(|offset| search_start + offset + 2)
+        {
+            let start =
+                remaining[search_start..end].rfind("{{").map(|offset| search_start + offset);
             let name = start.and_then(|start| split_template(&remaining[start..end]).next()?.1);
             if let Some((start, name)) = start.zip(name.and_then(secret_name)) {
                 rest = Some(&remaining[end..]);
-                return Some((&remaining[..start], Some((&remaining[start..end], name.to_ascii_lowercase()))));
+                return Some((
+                    &remaining[..start],
+                    Some((&remaining[start..end], name.to_ascii_lowercase())),
+                ));
             }
             search_start = end;
         }
@@ -130,7 +138,8 @@ impl SubstitutionSize {
     }
 
     pub(crate) fn check(self) -> Result<(), Vec<FieldProblem>> {
-        let rule = format!("names secrets too often: their values may add {MAX_SUBSTITUTED_BYTES} bytes");
+        let rule =
+            format!("names secrets too often: their values may add {MAX_SUBSTITUTED_BYTES} bytes");
         self.overflow_field.map_or(Ok(()), |field| Err(vec![FieldProblem::new(field, rule)]))
     }
 }
@@ -148,8 +157,13 @@ pub(crate) fn substitute(text: &str, lookup: impl Fn(&str) -> Option<String>) ->
 pub(crate) fn substitute_url(url: &str, lookup: impl Fn(&str) -> Option<String>) -> String {
     let start = if url.starts_with('/') { 0 } else { url.len() };
     let host_start = url.find("://").filter(|_| start > 0).map_or(start, |offset| offset + 3);
-    let path_start = url[host_start..].find(['/', '?', '#']).map_or(url.len(), |offset| host_start + offset);
-    format!("{}{}", &url[..path_start], substitute(&url[path_start..], |name| lookup(name).as_deref().map(url_encode)))
+    let path_start =
+        url[host_start..].find(['/', '?', '#']).map_or(url.len(), |offset| host_start + offset);
+    format!(
+        "{}{}",
+        &url[..path_start],
+        substitute(&url[path_start..], |name| lookup(name).as_deref().map(url_encode))
+    )
 }
 
 /// Returns the paths of the fields in `json` that reference a secret.

@@ -2,7 +2,8 @@
 
 use super::slots::{primary_destination, visit_reference_sites};
 use super::{
-    SubstitutionSize, NamedSecrets, DUMMY_VALUE, hosts, is_reference, unsupported_reference_error, referenced_names, fields_with_references, invalid_value_error,
+    DUMMY_VALUE, NamedSecrets, SubstitutionSize, fields_with_references, hosts,
+    invalid_value_error, is_reference, referenced_names, unsupported_reference_error,
 };
 use crate::secrets::destination;
 use crate::secrets::places::MIN_PATH_KEY_BYTES;
@@ -35,10 +36,13 @@ pub fn validate_monitor(
         problems.retain(|problem| problem.field != "tls.key");
     }
 
-    let unsubstituted_fields =
-        |spec: MonitorSpec| fields_with_references(&json!(MonitorSpec { labels: Default::default(), ..spec }));
+    let unsubstituted_fields = |spec: MonitorSpec| {
+        fields_with_references(&json!(MonitorSpec { labels: Default::default(), ..spec }))
+    };
     let mut fields = unsubstituted_fields(substituted);
-    if let Some(stored_fields) = stored.filter(|_| !fields.is_empty()).map(with_dummy_values).map(unsubstituted_fields) {
+    if let Some(stored_fields) =
+        stored.filter(|_| !fields.is_empty()).map(with_dummy_values).map(unsubstituted_fields)
+    {
         fields.retain(|field| !stored_fields.contains(field));
     }
 
@@ -72,10 +76,14 @@ pub fn substitute_monitor_secrets(
     visit_reference_sites(&mut substituted, |mut site| {
         let used_names: BTreeSet<String> = referenced_names(site.text).collect();
         let used_secrets = used_names.iter().filter_map(|name| secrets.get(name));
-        problems.extend(used_secrets.filter_map(|secret| secret.check_destination(&site.field, &site.destination)));
+        problems.extend(
+            used_secrets
+                .filter_map(|secret| secret.check_destination(&site.field, &site.destination)),
+        );
 
-        let is_short =
-            |name: String| secrets.get(&name).is_some_and(|secret| secret.value.len() < MIN_PATH_KEY_BYTES);
+        let is_short = |name: String| {
+            secrets.get(&name).is_some_and(|secret| secret.value.len() < MIN_PATH_KEY_BYTES)
+        };
         if referenced_names(site.url_without_query()).any(is_short) {
             let rule = format!(
                 "needs a secret of at least {MIN_PATH_KEY_BYTES} bytes in its path, because results show shorter ones"

@@ -1,7 +1,7 @@
 //! Finds the fields of a monitor that may reference a named secret, and the destination of each
 //! field.
 
-use super::{substitute, substitute_url, is_reference};
+use super::{is_reference, substitute, substitute_url};
 use crate::secrets::places::{self, FieldFormat};
 use hyperverge_protocol::monitor::{Auth, HttpOptions, Kind, MonitorSpec, Step};
 use hyperverge_protocol::placeholders::{BodyFormat, url_encode};
@@ -52,14 +52,19 @@ pub(super) fn primary_destination(spec: &MonitorSpec) -> String {
 }
 
 /// Calls `visitor` for every field that may contain secret references.
-pub(super) fn visit_reference_sites(spec: &mut MonitorSpec, mut visitor: impl FnMut(ReferenceSite<'_>)) {
+pub(super) fn visit_reference_sites(
+    spec: &mut MonitorSpec,
+    mut visitor: impl FnMut(ReferenceSite<'_>),
+) {
     let target = primary_destination(spec);
     let http = spec.http.clone();
     // Visit each step separately, because a step's name could mimic any field path.
     let mut steps = std::mem::take(&mut spec.flow.steps);
     places::visit_sensitive_fields(spec, |field, format, text| {
         let name = field.split_once('.').map_or("", |(_, name)| name).to_owned();
-        reference_site((field, &name), format, text, (&target, &http)).into_iter().for_each(&mut visitor);
+        reference_site((field, &name), format, text, (&target, &http))
+            .into_iter()
+            .for_each(&mut visitor);
     });
 
     for (index, step) in steps.iter_mut().enumerate() {
@@ -72,7 +77,9 @@ pub(super) fn visit_reference_sites(spec: &mut MonitorSpec, mut visitor: impl Fn
         places::visit_steps(std::slice::from_mut(step), |field, format, text| {
             let name = &field[prefix.len()..];
             let field = format!("flow.steps[{index}].{name}");
-            reference_site((field, name), format, text, (&address, &request)).into_iter().for_each(&mut visitor);
+            reference_site((field, name), format, text, (&address, &request))
+                .into_iter()
+                .for_each(&mut visitor);
         });
     }
     spec.flow.steps = steps;

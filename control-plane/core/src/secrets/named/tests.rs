@@ -99,7 +99,8 @@ fn substituted_value_is_escaped_for_field_format() {
     for (fields, pointer, expected) in substitution_cases() {
         let spec = monitor_with(fields);
         assert_eq!(validate_monitor(&spec, None, Vec::new()), [], "{pointer}");
-        let substituted = substitute_monitor_secrets(&spec, &single_secret("a&\"b", &["api.test"])).expect(pointer);
+        let substituted = substitute_monitor_secrets(&spec, &single_secret("a&\"b", &["api.test"]))
+            .expect(pointer);
         assert_eq!(json!(substituted).pointer(pointer), Some(&json!(expected)));
     }
 }
@@ -110,7 +111,8 @@ fn references_survive_redaction_and_enforce_allowed_hosts() {
         let spec = monitor_with(fields);
         assert_eq!(json!(redact(&spec)).pointer(pointer), json!(spec).pointer(pointer));
         assert_eq!(restore(spec.clone(), None).as_ref(), Ok(&spec));
-        let errors = substitute_monitor_secrets(&spec, &single_secret("a", &["other.test"])).expect_err(pointer);
+        let errors = substitute_monitor_secrets(&spec, &single_secret("a", &["other.test"]))
+            .expect_err(pointer);
         assert!(errors[0].rule.contains("KEY to another host"), "{errors:?}");
     }
 }
@@ -138,8 +140,11 @@ fn reference_rejected_in_fields_visible_in_results() {
 
 #[test]
 fn errors_never_contain_secret_value() {
-    let spec = monitor_with(flow_fields(json!([{ "name": "a", "path": "/", "body": "{{{{secret.KEY}}}}" }])));
-    let errors = substitute_monitor_secrets(&spec, &single_secret("hunter2", &["api.test"])).expect_err("refused");
+    let spec = monitor_with(flow_fields(
+        json!([{ "name": "a", "path": "/", "body": "{{{{secret.KEY}}}}" }]),
+    ));
+    let errors = substitute_monitor_secrets(&spec, &single_secret("hunter2", &["api.test"]))
+        .expect_err("refused");
     assert!(!format!("{errors:?}").contains("hunter2"), "{errors:?}");
 }
 
@@ -149,7 +154,8 @@ fn crafted_step_name_cannot_bypass_host_check() {
         { "name": "a", "path": "/" },
         { "name": "a].x", "url": "https://other.test/", "body": "{{secret.KEY}}" },
     ])));
-    let errors = substitute_monitor_secrets(&spec, &single_secret("a", &["api.test"])).expect_err("refused");
+    let errors =
+        substitute_monitor_secrets(&spec, &single_secret("a", &["api.test"])).expect_err("refused");
     assert_eq!(errors[0].field, "flow.steps[1].body");
 }
 
@@ -199,6 +205,8 @@ fn normalise_value_strips_newline_and_rejects_invalid() {
 #[test]
 fn secret_in_url_path_requires_minimum_length() {
     let spec = monitor_with(json!({ "target": "https://api.test/{{secret.KEY}}/status" }));
-    let is_accepted = |bytes| substitute_monitor_secrets(&spec, &single_secret(&"a".repeat(bytes), &["api.test"])).is_ok();
+    let is_accepted = |bytes| {
+        substitute_monitor_secrets(&spec, &single_secret(&"a".repeat(bytes), &["api.test"])).is_ok()
+    };
     assert_eq!([15, 16].map(is_accepted), [false, true]);
 }

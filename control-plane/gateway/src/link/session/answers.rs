@@ -21,7 +21,9 @@ impl Session<'_> {
         let store_result = async {
             let mut tx = shared.store.begin().await?;
             trials::record_result(&mut tx, agent.organisation_id, &agent.id, id, &row).await?;
-            if let Some(preview) = response.preview.as_ref().filter(|preview| !preview.answers.is_empty()) {
+            if let Some(preview) =
+                response.preview.as_ref().filter(|preview| !preview.answers.is_empty())
+            {
                 let keys = &shared.keys;
                 let organisation = agent.organisation_id;
                 trials::previews::save(&mut tx, keys, organisation, id, &agent.id, preview).await?;

@@ -41,13 +41,15 @@ pub(in crate::link) fn close_details(close_reason: &CloseReason) -> (Option<Refu
         CloseReason::Disconnected(_) => return (None, 0, "goodbye".into()),
         CloseReason::Shutdown => return (None, 0, "the control plane is stopping".into()),
         CloseReason::IdleTimeout => return (None, 0, close_reason.to_string()),
-        CloseReason::Evicted(eviction @ (EvictionReason::Superseded | EvictionReason::KeyReplaced)) => {
-            refusal::fatal(RefusalCode::Unspecified, eviction.to_string())
-        }
+        CloseReason::Evicted(
+            eviction @ (EvictionReason::Superseded | EvictionReason::KeyReplaced),
+        ) => refusal::fatal(RefusalCode::Unspecified, eviction.to_string()),
         CloseReason::Evicted(eviction @ EvictionReason::DatabaseUnreachable) => {
             refusal::fatal(RefusalCode::Internal, eviction.to_string())
         }
-        CloseReason::Evicted(EvictionReason::Blocked(state)) => refusal::for_agent_state(*state, None),
+        CloseReason::Evicted(EvictionReason::Blocked(state)) => {
+            refusal::for_agent_state(*state, None)
+        }
         CloseReason::Rejected(rejection) => rejection.clone(),
     };
     let code = rejection.code as u32;

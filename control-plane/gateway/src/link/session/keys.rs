@@ -13,7 +13,9 @@ impl Session<'_> {
         if self.supports_address_updates {
             let keys = &self.gateway.shared.keys;
             let settings = self.settings.borrow().clone();
-            self.send.write(addresses::signed_frame(&settings, keys, &self.admitted.agent.id)).await?;
+            self.send
+                .write(addresses::signed_frame(&settings, keys, &self.admitted.agent.id))
+                .await?;
         }
         Ok(())
     }
@@ -31,9 +33,13 @@ impl Session<'_> {
         self.send_addresses().await
     }
 
-    pub(super) fn handle_trusted_keys(&mut self, TrustedKeys { key_ids }: &TrustedKeys) -> Result<(), CloseReason> {
-        let ids =
-            key_ids.iter().map(|id| Fingerprint::from_bytes(id).ok().map(|fingerprint| fingerprint.to_string()));
+    pub(super) fn handle_trusted_keys(
+        &mut self,
+        TrustedKeys { key_ids }: &TrustedKeys,
+    ) -> Result<(), CloseReason> {
+        let ids = key_ids
+            .iter()
+            .map(|id| Fingerprint::from_bytes(id).ok().map(|fingerprint| fingerprint.to_string()));
         let ids: Option<Fingerprints> = ids.collect();
         let Some(trusted) = ids.filter(|_| (2..=2 * MAX_KEYS_PER_KIND).contains(&key_ids.len()))
         else {

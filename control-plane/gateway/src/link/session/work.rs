@@ -17,8 +17,14 @@ impl Session<'_> {
         let accepted_version = self.set_delivery.accepted_version;
         let keys = &self.gateway.shared.keys;
         let mut tx = self.gateway.shared.store.read().await?;
-        let set =
-            assignments::load_set_if_newer(&mut tx, keys, agent.organisation_id, &agent.id, accepted_version).await?;
+        let set = assignments::load_set_if_newer(
+            &mut tx,
+            keys,
+            agent.organisation_id,
+            &agent.id,
+            accepted_version,
+        )
+        .await?;
         drop(tx);
         let Some(set) = set else {
             self.set_delivery.cancel_pending();

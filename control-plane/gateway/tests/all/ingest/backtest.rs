@@ -1,7 +1,7 @@
 //! Tests that replaying stored results reproduces the decisions made during ingest.
 
 use crate::ingest::fleet::{Fleet, row};
-use hyperverge_control_core::backtest::{Difference, BacktestParams, Report, count_differences};
+use hyperverge_control_core::backtest::{BacktestParams, Difference, Report, count_differences};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::backtest::backtest;
@@ -94,7 +94,8 @@ async fn current_policy_reproduces_stored_incidents() {
 
         let mut incident_count = 0;
         for monitor in monitors {
-            let report = run_backtest(&fleet, monitor, backtest_request(&fleet, monitor).await).await;
+            let report =
+                run_backtest(&fleet, monitor, backtest_request(&fleet, monitor).await).await;
             let stored_incidents = monitor_incidents(&fleet, monitor).await;
             assert_eq!(report.current, report.proposed);
 
@@ -121,7 +122,8 @@ async fn current_policy_reproduces_stored_incidents() {
                 assert_eq!((sent.scope, &sent.regions), (current.scope, &current.regions));
                 assert!(sent.notifications.is_empty());
             }
-            let paged = report.current.iter().filter(|outage| outage.first_notified_at().is_some()).count();
+            let paged =
+                report.current.iter().filter(|outage| outage.first_notified_at().is_some()).count();
             assert_eq!(count_differences(&report.compared_to_actual, Difference::New), paged);
             incident_count += stored_incidents.len();
         }

@@ -100,16 +100,29 @@ async fn forged_or_malformed_batch_stores_nothing() {
         assert_eq!(rejection_code(&fleet.send(0, &tampered).await), RefusalCode::BadSignature);
         assert_eq!(rejection_code(&fleet.send(1, &valid).await), RefusalCode::BadSignature);
 
-        let wrong_agent = ResultBatch { agent_id: agent_id_bytes(&fleet.agents[1].key), ..batch.clone() };
-        assert_eq!(rejection_code(&fleet.send(0, &fleet.sign(0, &wrong_agent)).await), RefusalCode::Malformed);
+        let wrong_agent =
+            ResultBatch { agent_id: agent_id_bytes(&fleet.agents[1].key), ..batch.clone() };
+        assert_eq!(
+            rejection_code(&fleet.send(0, &fleet.sign(0, &wrong_agent)).await),
+            RefusalCode::Malformed
+        );
         let missing_lane = ResultBatch { lane: 0, ..batch.clone() };
-        assert_eq!(rejection_code(&fleet.send(0, &fleet.sign(0, &missing_lane)).await), RefusalCode::Malformed);
+        assert_eq!(
+            rejection_code(&fleet.send(0, &fleet.sign(0, &missing_lane)).await),
+            RefusalCode::Malformed
+        );
         let zero_number = ResultBatch { number: 0, ..batch.clone() };
-        assert_eq!(rejection_code(&fleet.send(0, &fleet.sign(0, &zero_number)).await), RefusalCode::Malformed);
+        assert_eq!(
+            rejection_code(&fleet.send(0, &fleet.sign(0, &zero_number)).await),
+            RefusalCode::Malformed
+        );
 
         let too_many_rows = vec![row(monitor, slot, Outcome::Ok); MAX_BATCH_ROWS + 1];
         let oversized = ResultBatch { rows: too_many_rows, ..batch.clone() };
-        assert_eq!(rejection_code(&fleet.send(0, &fleet.sign(0, &oversized)).await), RefusalCode::TooLarge);
+        assert_eq!(
+            rejection_code(&fleet.send(0, &fleet.sign(0, &oversized)).await),
+            RefusalCode::TooLarge
+        );
 
         assert_eq!(fleet.count(COUNT_CHECKS).await, 0);
         assert_eq!(fleet.send(0, &valid).await.unwrap().stored, 1, "the number is still free");
@@ -144,9 +157,13 @@ async fn superseded_session_does_not_consume_batch_number() {
         let slot = fleet.slot;
         let old_batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
         fleet.execute("UPDATE agents SET session_id = organisation_id").await;
-        assert_eq!(rejection_code(&fleet.send(0, &fleet.sign(0, &old_batch)).await), RefusalCode::Busy);
+        assert_eq!(
+            rejection_code(&fleet.send(0, &fleet.sign(0, &old_batch)).await),
+            RefusalCode::Busy
+        );
         fleet.agents[0].source.session_id = Some(AgentSessionId::max());
-        let new_batch = ResultBatch { rows: vec![row(monitor, slot + 1, Outcome::Ok)], ..old_batch };
+        let new_batch =
+            ResultBatch { rows: vec![row(monitor, slot + 1, Outcome::Ok)], ..old_batch };
         assert_eq!(fleet.send(0, &fleet.sign(0, &new_batch)).await.unwrap().stored, 1);
     })
     .await;

@@ -3,7 +3,7 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use bytes::Bytes;
-use hyperverge_control_core::correlation::confirmation::{MAX_PER_HOST, MAX_PER_AGENT};
+use hyperverge_control_core::correlation::confirmation::{MAX_PER_AGENT, MAX_PER_HOST};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::incident::{ClosureReason, IncidentState};
@@ -21,7 +21,10 @@ const COUNT_ROUNDS: &str = "SELECT COUNT(*) AS n FROM bursts";
 const COUNT_REGION_STATES: &str = "SELECT COUNT(*) AS n FROM region_states";
 
 /// Creates a fleet whose agents support confirmation checks.
-pub(crate) async fn fleet_with_confirmations(store: hyperverge_control_store::Store, regions: usize) -> Fleet {
+pub(crate) async fn fleet_with_confirmations(
+    store: hyperverge_control_store::Store,
+    regions: usize,
+) -> Fleet {
     let fleet = Fleet::new(store, regions).await;
     fleet.execute(r#"UPDATE agents SET capabilities = '["burst:1","probe:http"]'"#).await;
     fleet
@@ -85,7 +88,8 @@ async fn first_failure_requests_one_round_from_all_regions() {
         assert_eq!(fleet.count(COUNT_ROUNDS).await, 1, "one burst of a monitor at a time");
         let metrics = &fleet.shared.metrics;
         assert_eq!(metrics.confirmations_requested_total.get(), 1);
-        let skipped = metrics.confirmations_skipped_total.with_label_values(&["asked_already"]).get();
+        let skipped =
+            metrics.confirmations_skipped_total.with_label_values(&["asked_already"]).get();
         assert_eq!(skipped, 2, "the streak went on, and the other region's began");
     })
     .await;
@@ -116,7 +120,9 @@ async fn confirmation_results_change_verdict_before_next_slot() {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
-        let fail = |index, delay_ms| confirmation_row(&confirmation, monitor, index, delay_ms, Outcome::Fail);
+        let fail = |index, delay_ms| {
+            confirmation_row(&confirmation, monitor, index, delay_ms, Outcome::Fail)
+        };
         assert_eq!(fleet.report(0, vec![fail(1, 5)]).await, (1, 0, 0));
         let local_incident = fleet.incidents().await.remove(0);
         assert_eq!(
@@ -156,12 +162,18 @@ async fn transient_failure_stores_state_only_for_failing_region() {
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
         let generation = fleet.state(monitor).await.generation;
         for agent in [1, 2] {
-            fleet.report(agent, vec![confirmation_row(&confirmation, monitor, 1, 5, Outcome::Ok)]).await;
+            fleet
+                .report(agent, vec![confirmation_row(&confirmation, monitor, 1, 5, Outcome::Ok)])
+                .await;
         }
         assert_eq!(fleet.count(COUNT_REGION_STATES).await, 1, "the first region's, which failed");
 
         fleet.report(0, vec![confirmation_row(&confirmation, monitor, 1, 5, Outcome::Ok)]).await;
-        assert_eq!(fleet.count(COUNT_REGION_STATES).await, 1, "well again, and remembered for one more look");
+        assert_eq!(
+            fleet.count(COUNT_REGION_STATES).await,
+            1,
+            "well again, and remembered for one more look"
+        );
         assert_eq!(fleet.state(monitor).await.generation, generation);
         assert!(fleet.incidents().await.is_empty());
         let completed = load_rounds(&fleet, monitor).await.remove(0);
@@ -171,9 +183,17 @@ async fn transient_failure_stores_state_only_for_failing_region() {
         // A check that ran before the confirmation round only affects history, even if it arrives
         // later.
         fleet.report(0, vec![row(monitor, fleet.slot + 3, Outcome::Fail)]).await;
-        assert_eq!((fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_ROUNDS).await), (1, 1));
-        fleet.report(0, vec![confirmation_row(&confirmation, monitor, 2, 1_009, Outcome::Ok)]).await;
-        assert_eq!((fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_ROUNDS).await), (0, 1));
+        assert_eq!(
+            (fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_ROUNDS).await),
+            (1, 1)
+        );
+        fleet
+            .report(0, vec![confirmation_row(&confirmation, monitor, 2, 1_009, Outcome::Ok)])
+            .await;
+        assert_eq!(
+            (fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_ROUNDS).await),
+            (0, 1)
+        );
     })
     .await;
 }
@@ -246,7 +266,10 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
         assert_eq!(fleet.count(COUNT_ROUNDS).await, i64::from(MAX_PER_HOST + MAX_PER_AGENT));
         let skipped = &fleet.shared.metrics.confirmations_skipped_total;
         assert_eq!(skipped.with_label_values(&["host_cap"]).get(), 20 - u64::from(MAX_PER_HOST));
-        assert_eq!(skipped.with_label_values(&["origin_cap"]).get(), 120 - u64::from(MAX_PER_AGENT));
+        assert_eq!(
+            skipped.with_label_values(&["origin_cap"]).get(),
+            120 - u64::from(MAX_PER_AGENT)
+        );
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM incidents WHERE paged").await, 0);
     })
     .await;
@@ -288,7 +311,9 @@ async fn confirmation_ends_on_expiry_or_monitor_disable() {
         let now = tx.now().await.unwrap();
         let spec = monitors::get(&mut tx, fleet.organisation, shop).await.unwrap().unwrap().spec;
         let ending = ClosureReason::Disabled;
-        evaluation::reset_monitor(&mut tx, fleet.organisation, shop, &spec, ending, now).await.unwrap();
+        evaluation::reset_monitor(&mut tx, fleet.organisation, shop, &spec, ending, now)
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
         assert_eq!(load_rounds(&fleet, shop).await[0].outcome.as_deref(), Some("ended"));
 
@@ -356,7 +381,9 @@ async fn concurrent_replicas_share_confirmation_caps() {
             let target = format!("https://host-{round}.example.com/");
             let mut monitors = Vec::new();
             for index in 0..8 {
-                monitors.push(fleet.add_monitor_with_target(&format!("m{round}-{index}"), &target).await);
+                monitors.push(
+                    fleet.add_monitor_with_target(&format!("m{round}-{index}"), &target).await,
+                );
             }
 
             let mut submissions = tokio::task::JoinSet::new();
@@ -366,7 +393,8 @@ async fn concurrent_replicas_share_confirmation_caps() {
                 // Each replica ingests different monitors, so that only the caps are shared.
                 let replica_monitors = &monitors[2 * agent..2 * agent + 2];
                 let slot = fleet.slot + round;
-                let rows = replica_monitors.iter().map(|id| row(*id, slot, Outcome::Fail)).collect();
+                let rows =
+                    replica_monitors.iter().map(|id| row(*id, slot, Outcome::Fail)).collect();
                 let batch = fleet.next_batch(agent, rows);
                 let envelope = fleet.sign(agent, &batch);
                 let source = fleet.agents[agent].source.clone();

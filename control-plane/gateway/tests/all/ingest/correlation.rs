@@ -57,7 +57,10 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
         assert!(fleet.incidents().await.is_empty(), "one failure is no streak");
         fleet.report(0, vec![fail(1)]).await;
         let local_incident = fleet.incidents().await.remove(0);
-        assert_eq!((local_incident.scope, local_incident.verdict, local_incident.paged), (Scope::Local, Verdict::Up, false));
+        assert_eq!(
+            (local_incident.scope, local_incident.verdict, local_incident.paged),
+            (Scope::Local, Verdict::Up, false)
+        );
         assert_eq!(
             local_incident.started_at,
             Timestamp::from_millis(first_slot * 1_000 + 1),
@@ -76,10 +79,15 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
         let mut tx = fleet.shared.store.read().await.unwrap();
         let pending = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
         drop(tx);
-        let requested: Vec<_> = pending.iter().map(|entry| (entry.intent.kind, entry.intent.quiet)).collect();
+        let requested: Vec<_> =
+            pending.iter().map(|entry| (entry.intent.kind, entry.intent.quiet)).collect();
         let low_priority = (NoticeKind::Opened, true);
         let high_priority = (NoticeKind::Opened, false);
-        assert_eq!(requested, [low_priority, high_priority], "first for routes that name it, then for people");
+        assert_eq!(
+            requested,
+            [low_priority, high_priority],
+            "first for routes that name it, then for people"
+        );
 
         report_from_all(&mut fleet, monitor, &[Outcome::Ok]).await;
         assert_eq!(
@@ -105,7 +113,10 @@ async fn incident_metric_counts_each_scope_once() {
         report_from_all(&mut fleet, monitor, &[Outcome::Ok; 2]).await;
         let first_slot = fleet.slot;
         let two_rows = |offset: i64, outcome| {
-            vec![row(monitor, first_slot + offset, outcome), row(monitor, first_slot + offset + 1, outcome)]
+            vec![
+                row(monitor, first_slot + offset, outcome),
+                row(monitor, first_slot + offset + 1, outcome),
+            ]
         };
         let scope_counts = |fleet: &Fleet| {
             let counter = &fleet.shared.metrics.incidents_reached_total;
@@ -152,7 +163,8 @@ async fn policy_denials_and_missed_slots_are_not_target_failures() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
-        report_from_all(&mut fleet, monitor, &[Outcome::Ok, Outcome::Policy, Outcome::Policy]).await;
+        report_from_all(&mut fleet, monitor, &[Outcome::Ok, Outcome::Policy, Outcome::Policy])
+            .await;
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
         assert!(fleet.incidents().await.is_empty());
         report_from_all(&mut fleet, monitor, &[Outcome::Ok, Outcome::Ok]).await;
@@ -169,7 +181,11 @@ async fn policy_denials_and_missed_slots_are_not_target_failures() {
         let batch = ResultBatch { missed: vec![missed], ..batch };
         fleet.send(0, &fleet.sign(0, &batch)).await.unwrap();
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM missed_slots").await, 1);
-        assert_eq!(fleet.count(COUNT_REGION_STATES).await, 1, "watched for when the last look goes stale");
+        assert_eq!(
+            fleet.count(COUNT_REGION_STATES).await,
+            1,
+            "watched for when the last look goes stale"
+        );
 
         fleet.slot += 4;
         report_from_all(&mut fleet, monitor, &[Outcome::Ok]).await;
@@ -195,7 +211,8 @@ async fn concurrent_replicas_open_one_incident_per_monitor() {
             tokio::spawn(ingest_future);
             let mut envelopes = Vec::new();
             for n in 0..4 {
-                let rows = monitors.iter().map(|monitor| row(*monitor, slot + n, Outcome::Fail)).collect();
+                let rows =
+                    monitors.iter().map(|monitor| row(*monitor, slot + n, Outcome::Fail)).collect();
                 let batch = fleet.next_batch(agent, rows);
                 envelopes.push(fleet.sign(agent, &batch));
             }
@@ -213,7 +230,11 @@ async fn concurrent_replicas_open_one_incident_per_monitor() {
 
         let incidents = fleet.incidents().await;
         assert_eq!(incidents.len(), 4);
-        assert!(incidents.iter().all(|incident| (incident.verdict, incident.scope) == (Verdict::Down, Scope::Global)));
+        assert!(
+            incidents.iter().all(
+                |incident| (incident.verdict, incident.scope) == (Verdict::Down, Scope::Global)
+            )
+        );
         let count_opened = "SELECT COUNT(*) AS n FROM page_intents WHERE kind = 'opened'";
         assert_eq!(fleet.count(count_opened).await, 4, "one page each");
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM checks").await, 48);
@@ -241,9 +262,15 @@ async fn watermark_from_outdated_set_does_not_imply_success() {
 
         // Re-signing the set with identical content doesn't change the agent's assignments.
         let renewed = StoredSet { version: 9_000, ..set };
-        assignments::replace_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &renewed)
-            .await
-            .unwrap();
+        assignments::replace_set(
+            &mut tx,
+            &fleet.shared.keys,
+            fleet.organisation,
+            &agent_id,
+            &renewed,
+        )
+        .await
+        .unwrap();
         tx.commit().await.unwrap();
 
         for (set_version, verdict) in [(1_999, Verdict::Unknown), (2_000, Verdict::Up)] {

@@ -51,7 +51,8 @@ async fn incident_explanation_lists_reproducible_decisions() {
         let explanation = get_json(&app, &token, &format!("incidents/{id}/explain")).await;
 
         let decisions = explanation["decisions"].as_array().unwrap();
-        let kinds: Vec<_> = decisions.iter().map(|decision| decision["kind"].as_str().unwrap()).collect();
+        let kinds: Vec<_> =
+            decisions.iter().map(|decision| decision["kind"].as_str().unwrap()).collect();
         assert_eq!(kinds.first(), Some(&"opened"));
         assert_eq!(kinds.last(), Some(&"resolved"));
         for decision in decisions {
@@ -95,7 +96,8 @@ async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
 
         let slot = fleet.slot;
         fleet.report(0, vec![row(monitor, slot, Outcome::Fail)]).await;
-        let first_summary = get_json(&app, &token, &path).await["summary"].as_str().unwrap().to_owned();
+        let first_summary =
+            get_json(&app, &token, &path).await["summary"].as_str().unwrap().to_owned();
         let streak = "region region-0 had 1 of the 2 failures that make it down";
         assert!(first_summary.contains(streak), "{first_summary}");
         wait_for_clock_tick(&fleet).await;
@@ -105,7 +107,10 @@ async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
         assert_eq!(below_quorum["source"], "stored");
         assert_eq!(below_quorum["vote"]["down"], 1);
         let summary = below_quorum["summary"].as_str().unwrap();
-        assert!(summary.contains("shop was down in 1 of 3 regions, and its quorum is 2"), "{summary}");
+        assert!(
+            summary.contains("shop was down in 1 of 3 regions, and its quorum is 2"),
+            "{summary}"
+        );
         assert_eq!(below_quorum["seats"][0]["failures"], 2);
 
         wait_for_clock_tick(&fleet).await;
@@ -139,14 +144,20 @@ async fn rebuilt_evaluation_matches_stored_decision() {
             run_random_scenario(&mut fleet, monitor, seed).await;
             let all_incidents = fleet.incidents().await;
             let mut tx = fleet.shared.store.read().await.unwrap();
-            for incident in all_incidents.iter().filter(|incident| incident.subject_id == monitor.to_string()) {
+            for incident in
+                all_incidents.iter().filter(|incident| incident.subject_id == monitor.to_string())
+            {
                 let organisation_id = fleet.organisation;
                 let events = incidents::timeline(&mut tx, organisation_id, incident.id, 0, 500)
                     .await
                     .unwrap();
                 for event in events {
                     let input = stored_planner_input(&event.evidence).unwrap();
-                    let depth = LoadOptions { max_results: 10_000, max_missed_ranges: 1_000, include_messages: true };
+                    let depth = LoadOptions {
+                        max_results: 10_000,
+                        max_missed_ranges: 1_000,
+                        include_messages: true,
+                    };
                     let (_, monitor_history, _) =
                         history::load_as_of(&mut tx, organisation_id, monitor, event.at, depth)
                             .await
@@ -243,7 +254,8 @@ async fn long_timeline_omits_middle_decisions() {
         let id = fleet.incidents().await[0].id;
 
         let mut tx = fleet.shared.store.begin().await.unwrap();
-        const INSERT_EVENT: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
+        const INSERT_EVENT: &str =
+            "INSERT INTO incident_events (organisation_id, incident_id, number, at,
                 kind, verdict, scope, summary, evidence)
             SELECT organisation_id, id, $2, opened_at + $2, 'comment', 'down', 'global', 'x', '{}'
             FROM incidents WHERE id = $1";
@@ -256,7 +268,8 @@ async fn long_timeline_omits_middle_decisions() {
         let (app, token) = app_with_viewer(&fleet).await;
         let explanation = get_json(&app, &token, &format!("incidents/{id}/explain")).await;
         let decisions = explanation["decisions"].as_array().unwrap();
-        let numbers: Vec<_> = decisions.iter().map(|decision| decision["number"].as_i64().unwrap()).collect();
+        let numbers: Vec<_> =
+            decisions.iter().map(|decision| decision["number"].as_i64().unwrap()).collect();
         assert_eq!((numbers[0], numbers[1], numbers.last()), (1, 52, Some(&250)));
         let omitted = explanation["left_out"][0].as_str().unwrap();
         assert!(omitted.starts_with("decisions 2 to 51: see GET /api/v1/incidents/"), "{omitted}");

@@ -40,7 +40,10 @@ async fn intermittent_failures_open_one_warning_until_recovery() {
 
         report(&mut fleet, monitor, 70..100, |_| false).await;
         let [resolved] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert_eq!(resolved.recovered_at, Some(Timestamp::from_millis((fleet.slot + 70) * 1_000 + 1)));
+        assert_eq!(
+            resolved.recovered_at,
+            Some(Timestamp::from_millis((fleet.slot + 70) * 1_000 + 1))
+        );
         recalculate_history(&fleet).await;
         let time = time_by_verdict(&fleet, monitor).await;
         assert_eq!((time.degraded, time.down), (TimeDelta::from_mins(1), TimeDelta::ZERO));
@@ -48,7 +51,8 @@ async fn intermittent_failures_open_one_warning_until_recovery() {
         let mut tx = fleet.shared.store.read().await.unwrap();
         let range = Timestamp::from_secs(fleet.slot)..Timestamp::from_secs(fleet.slot + 90);
         let counts =
-            charts::count_checks(&mut tx, (fleet.organisation, monitor), &range, Timestamp::MAX).await;
+            charts::count_checks(&mut tx, (fleet.organisation, monitor), &range, Timestamp::MAX)
+                .await;
         assert_eq!(counts.unwrap(), (270, 60));
     })
     .await;

@@ -215,7 +215,9 @@ impl Fleet {
 
     pub(crate) async fn incidents(&self) -> Vec<Incident> {
         let mut tx = self.shared.store.read().await.unwrap();
-        incidents::list_page(&mut tx, self.organisation, &Filter::default(), None, 50).await.unwrap()
+        incidents::list_page(&mut tx, self.organisation, &Filter::default(), None, 50)
+            .await
+            .unwrap()
     }
 }
 

@@ -25,13 +25,25 @@ async fn unknown_monitor_becomes_up_once_backlog_drains_or_stalls() {
         };
 
         let old_slot = fleet.slot;
-        assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 1, drained, old_slot).await, Verdict::Unknown);
-        assert_eq!(verdict_after(&mut fleet, Lane::Live, 1, stalled, old_slot).await, Verdict::Unknown);
+        assert_eq!(
+            verdict_after(&mut fleet, Lane::Backlog, 1, drained, old_slot).await,
+            Verdict::Unknown
+        );
+        assert_eq!(
+            verdict_after(&mut fleet, Lane::Live, 1, stalled, old_slot).await,
+            Verdict::Unknown
+        );
 
         fleet.execute("UPDATE agent_batches SET received_at = received_at - 31000").await;
-        assert_eq!(verdict_after(&mut fleet, Lane::Live, 2, stalled, old_slot + 1).await, Verdict::Up);
+        assert_eq!(
+            verdict_after(&mut fleet, Lane::Live, 2, stalled, old_slot + 1).await,
+            Verdict::Up
+        );
         let recent_slot = clock::wall().as_secs() - 1;
-        assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 2, drained, recent_slot).await, Verdict::Up);
+        assert_eq!(
+            verdict_after(&mut fleet, Lane::Backlog, 2, drained, recent_slot).await,
+            Verdict::Up
+        );
     })
     .await;
 }
@@ -53,8 +65,13 @@ async fn healthy_monitor_is_reevaluated_when_agent_lags_two_intervals() {
             tx.execute(sql, params![interval_ms, assigned_at]).await.unwrap();
             let fresh_range = now - TimeDelta::from_secs(15)..=now;
             let id_range = (MonitorId::nil(), MonitorId::max());
-            let due_monitors = states::due_for_evaluation(&mut tx, fleet.organisation, fresh_range, id_range, 9);
-            assert_eq!(due_monitors.await.unwrap().len(), expected_count, "{interval_ms} {assigned_at}");
+            let due_monitors =
+                states::due_for_evaluation(&mut tx, fleet.organisation, fresh_range, id_range, 9);
+            assert_eq!(
+                due_monitors.await.unwrap().len(),
+                expected_count,
+                "{interval_ms} {assigned_at}"
+            );
         }
     })
     .await;
@@ -74,7 +91,8 @@ async fn correlator_keeps_lease_while_paused() {
             let expired =
                 leases::acquire(&mut tx, organisation, "correlator", holder, TimeDelta::ZERO).await;
             let expired = expired.unwrap().unwrap();
-            let pause = pause::reserve_pause(&mut tx, &expired, Duration::from_secs(6)).await.unwrap();
+            let pause =
+                pause::reserve_pause(&mut tx, &expired, Duration::from_secs(6)).await.unwrap();
             assert_eq!(pause, Duration::from_secs(seconds));
 
             let sql = "SELECT fence FROM leases WHERE holder = $1 AND held_until > $2";
@@ -104,7 +122,9 @@ async fn history_task_skips_monitor_being_invalidated_again() {
 
         assert_eq!(claimed_count().await, 1);
         let mut renewal_tx = store.begin().await.unwrap();
-        record::mark_all_outdated(&mut renewal_tx, Timestamp::UNIX_EPOCH, clock::wall()).await.unwrap();
+        record::mark_all_outdated(&mut renewal_tx, Timestamp::UNIX_EPOCH, clock::wall())
+            .await
+            .unwrap();
         if renewal_tx.dialect() == Dialect::Sqlite {
             renewal_tx.commit().await.unwrap();
         }

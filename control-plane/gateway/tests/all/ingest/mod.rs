@@ -3,14 +3,14 @@
 //! Every test runs against real SQLite and PostgreSQL databases.
 
 mod backtest;
-mod lagging;
+mod batch_numbers;
 mod confirmations;
 mod correlation;
 mod explain;
 mod failure_rate;
 mod fleet;
+mod lagging;
 mod ongoing_outages;
-mod batch_numbers;
 mod record;
 mod secrets;
 mod traces;

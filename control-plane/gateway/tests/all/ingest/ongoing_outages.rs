@@ -121,7 +121,8 @@ async fn fast_path_matches_full_evaluation() {
     use Outcome::{Degraded, Fail, Ok, Policy};
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let monitor_ids = vec![fleet.add_monitor("marked").await, fleet.add_monitor("evaluated").await];
+        let monitor_ids =
+            vec![fleet.add_monitor("marked").await, fleet.add_monitor("evaluated").await];
         let regional = [Fail, Fail, Ok];
         let global = [Fail; 3];
         let rounds = [
@@ -155,11 +156,18 @@ async fn fast_path_matches_full_evaluation() {
                 fleet.slot += 1;
 
                 let mut tx = fleet.shared.store.read().await.unwrap();
-                let loaded = states::load_monitors(&mut tx, fleet.organisation, &monitor_ids).await.unwrap();
-                assert_eq!((&loaded[0].regions, &loaded[0].recent_checks), (&loaded[1].regions, &loaded[1].recent_checks));
+                let loaded =
+                    states::load_monitors(&mut tx, fleet.organisation, &monitor_ids).await.unwrap();
+                assert_eq!(
+                    (&loaded[0].regions, &loaded[0].recent_checks),
+                    (&loaded[1].regions, &loaded[1].recent_checks)
+                );
                 let fast_path = fleet.state(monitor_ids[0]).await;
                 let evaluated = fleet.state(monitor_ids[1]).await;
-                assert_eq!((fast_path.verdict, fast_path.scope), (evaluated.verdict, evaluated.scope));
+                assert_eq!(
+                    (fast_path.verdict, fast_path.scope),
+                    (evaluated.verdict, evaluated.scope)
+                );
             }
         }
     })
@@ -178,9 +186,13 @@ async fn repeated_failure_does_not_load_monitor() {
         fleet.execute("UPDATE monitors SET open_spec = '{}'").await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let until = tx.now().await.unwrap() + TimeDelta::from_secs(50);
-        states::save_evaluation_hints(&mut tx, fleet.organisation, &[EvaluationHints::unchanged(shop[0], until)])
-            .await
-            .unwrap();
+        states::save_evaluation_hints(
+            &mut tx,
+            fleet.organisation,
+            &[EvaluationHints::unchanged(shop[0], until)],
+        )
+        .await
+        .unwrap();
         tx.commit().await.unwrap();
 
         report_next_slot(&mut fleet, &shop, Outcome::Fail).await;

@@ -57,15 +57,17 @@ pub(super) async fn time_by_verdict(fleet: &Fleet, monitor: MonitorId) -> TimeSp
     let start = Timestamp::from_secs(fleet.slot) + TimeDelta::MILLISECOND;
     let range = start..start + TimeDelta::from_secs(90);
     let changes = uptime::load_changes(&mut tx, fleet.organisation, vec![monitor], &range).await;
-    Timeline::from_verdicts(&changes.unwrap().remove(&monitor).unwrap_or_default()).time_spent(range)
+    Timeline::from_verdicts(&changes.unwrap().remove(&monitor).unwrap_or_default())
+        .time_spent(range)
 }
 
 async fn pending_notifications(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let pending = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
     let high_priority = pending.into_iter().filter(|entry| !entry.intent.quiet);
-    let mut notifications: Vec<_> =
-        high_priority.map(|entry| (entry.intent.kind, entry.suppression_reason.is_some())).collect();
+    let mut notifications: Vec<_> = high_priority
+        .map(|entry| (entry.intent.kind, entry.suppression_reason.is_some()))
+        .collect();
     notifications.sort();
     notifications
 }
@@ -166,9 +168,16 @@ async fn disabled_monitor_resolution_waits_for_late_results() {
         let now = tx.now().await.unwrap();
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://example.com/"}"#);
         let spec = spec.unwrap();
-        evaluation::reset_monitor(&mut tx, fleet.organisation, monitor, &spec, ClosureReason::Disabled, now)
-            .await
-            .unwrap();
+        evaluation::reset_monitor(
+            &mut tx,
+            fleet.organisation,
+            monitor,
+            &spec,
+            ClosureReason::Disabled,
+            now,
+        )
+        .await
+        .unwrap();
         tx.commit().await.unwrap();
         assert_eq!(pending_notifications(&fleet).await, [(NoticeKind::Resolved, true)]);
     })
@@ -186,9 +195,16 @@ async fn late_results_correct_incident_of_deleted_monitor() {
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let stored = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
-        evaluation::reset_monitor(&mut tx, organisation, monitor, &stored.spec, ClosureReason::Deleted, now)
-            .await
-            .unwrap();
+        evaluation::reset_monitor(
+            &mut tx,
+            organisation,
+            monitor,
+            &stored.spec,
+            ClosureReason::Deleted,
+            now,
+        )
+        .await
+        .unwrap();
         monitors::delete(&mut tx, organisation, &stored, now).await.unwrap();
         tx.commit().await.unwrap();
 
@@ -240,7 +256,8 @@ async fn waiting_for_backlog_preserves_group_wait() {
         report_from_all(&mut fleet, monitor, 90..99, &outage).await;
         report_from_all(&mut fleet, monitor, 10..90, &outage).await;
         recalculate_history(&fleet).await;
-        const COUNT_DELAYED_INTENTS: &str = "SELECT COUNT(*) AS n FROM page_intents WHERE kind = 'opened'
+        const COUNT_DELAYED_INTENTS: &str =
+            "SELECT COUNT(*) AS n FROM page_intents WHERE kind = 'opened'
             AND NOT quiet AND hold_reason IS NULL AND due_at = created_at + 300000";
         assert_eq!(fleet.count(COUNT_DELAYED_INTENTS).await, 1);
     })
@@ -268,7 +285,10 @@ async fn regions_catching_up_sequentially_do_not_flap() {
                 "{incident:?}"
             );
         }
-        assert_eq!(incidents.iter().filter(|incident| incident.verdict == Verdict::Down).count(), 1);
+        assert_eq!(
+            incidents.iter().filter(|incident| incident.verdict == Verdict::Down).count(),
+            1
+        );
     })
     .await;
 }
@@ -430,7 +450,8 @@ async fn next_session_timestamps_outage_recorded_after_reboot() {
         };
         fleet.agents[0].source.boot = Some(boot);
         let outcome = |second| if outage.contains(&second) { Outcome::Fail } else { Outcome::Ok };
-        let mut batch = fleet.next_batch(0, (10..90).map(|slot| row(monitor, slot, outcome(slot))).collect());
+        let mut batch =
+            fleet.next_batch(0, (10..90).map(|slot| row(monitor, slot, outcome(slot))).collect());
         (batch.undated, batch.complete_through_ms) = (true, None);
         assert_eq!(fleet.send(0, &fleet.sign(0, &batch)).await.unwrap().stored, 80);
         report_from_all(&mut fleet, monitor, 90..99, &outage).await;

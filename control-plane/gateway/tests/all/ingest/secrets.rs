@@ -6,8 +6,10 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
 async fn truncated_value_is_stored_only_from_redacting_agents() {
-    const COUNT_CHECKS_WITH_VALUE: &str = "SELECT COUNT(*) AS n FROM checks WHERE message LIKE '%7f3a%'";
-    const COUNT_STATES_WITH_VALUE: &str = "SELECT COUNT(*) AS n FROM region_states WHERE message LIKE '%7f3a%'";
+    const COUNT_CHECKS_WITH_VALUE: &str =
+        "SELECT COUNT(*) AS n FROM checks WHERE message LIKE '%7f3a%'";
+    const COUNT_STATES_WITH_VALUE: &str =
+        "SELECT COUNT(*) AS n FROM region_states WHERE message LIKE '%7f3a%'";
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -16,11 +18,23 @@ async fn truncated_value_is_stored_only_from_redacting_agents() {
         let failed_row =
             |slot| ResultRow { message: message.into(), ..row(monitor, slot, Outcome::Fail) };
         assert_eq!(fleet.report(0, vec![failed_row(slot)]).await, (1, 0, 0));
-        assert_eq!((fleet.count(COUNT_CHECKS_WITH_VALUE).await, fleet.count(COUNT_STATES_WITH_VALUE).await), (0, 0));
+        assert_eq!(
+            (
+                fleet.count(COUNT_CHECKS_WITH_VALUE).await,
+                fleet.count(COUNT_STATES_WITH_VALUE).await
+            ),
+            (0, 0)
+        );
 
         fleet.execute("UPDATE agents SET capabilities = '[\"redaction:1\"]'").await;
         fleet.report(0, vec![failed_row(slot + 1)]).await;
-        assert_eq!((fleet.count(COUNT_CHECKS_WITH_VALUE).await, fleet.count(COUNT_STATES_WITH_VALUE).await), (1, 1));
+        assert_eq!(
+            (
+                fleet.count(COUNT_CHECKS_WITH_VALUE).await,
+                fleet.count(COUNT_STATES_WITH_VALUE).await
+            ),
+            (1, 1)
+        );
     })
     .await;
 }

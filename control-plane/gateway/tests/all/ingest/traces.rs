@@ -24,8 +24,9 @@ async fn traces_are_shared_per_address_and_skip_old_agents() {
         let monitors = [fleet.add_monitor("a").await, fleet.add_monitor("b").await];
         let slot = fleet.slot;
         for (agent, outcome) in [(2, Outcome::Ok), (1, Outcome::Ok), (0, Outcome::Fail)] {
-            let rows =
-                monitors.iter().flat_map(|id| [slot, slot + 1].map(|check_slot| row(*id, check_slot, outcome)));
+            let rows = monitors
+                .iter()
+                .flat_map(|id| [slot, slot + 1].map(|check_slot| row(*id, check_slot, outcome)));
             let rows = rows.map(|row| ResultRow { address: "192.0.2.7:443".into(), ..row });
             fleet.report(agent, rows.collect()).await;
         }
@@ -34,9 +35,13 @@ async fn traces_are_shared_per_address_and_skip_old_agents() {
         for _ in 0..2 {
             run_once(&fleet.shared, &mut LastExamined::new()).await.unwrap();
         }
-        assert_eq!((fleet.count(COUNT_TRACES).await, fleet.count(COUNT_INCIDENT_LINKS).await), (3, 6));
+        assert_eq!(
+            (fleet.count(COUNT_TRACES).await, fleet.count(COUNT_INCIDENT_LINKS).await),
+            (3, 6)
+        );
 
-        let agents: Vec<_> = fleet.agents.iter().map(|agent| agent.source.agent_id.clone()).collect();
+        let agents: Vec<_> =
+            fleet.agents.iter().map(|agent| agent.source.agent_id.clone()).collect();
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let orders = traces::list_open_orders(&mut tx, agents.clone(), now).await.unwrap();
@@ -47,9 +52,15 @@ async fn traces_are_shared_per_address_and_skip_old_agents() {
         // One agent responds to both orders, but only the first order belongs to it.
         for order in &orders {
             let agent = &orders[0].agent_id;
-            traces::record_result(&mut tx, fleet.organisation, agent, TraceId::from_uuid(order.id), &path)
-                .await
-                .unwrap();
+            traces::record_result(
+                &mut tx,
+                fleet.organisation,
+                agent,
+                TraceId::from_uuid(order.id),
+                &path,
+            )
+            .await
+            .unwrap();
         }
         tx.commit().await.unwrap();
         assert_eq!(fleet.count(COUNT_COMPLETED).await, 2, "that one, and the old agent's");

@@ -54,7 +54,8 @@ impl FaultyRegionFixture {
             fleet.agents.extend(spare_agents);
         }
 
-        let mut fixture = Self { fleet, lease_holder: clock::new_id(), monitors, snapshots: Vec::new() };
+        let mut fixture =
+            Self { fleet, lease_holder: clock::new_id(), monitors, snapshots: Vec::new() };
         fixture.set_quorum_to_any().await;
         fixture
     }
@@ -118,7 +119,11 @@ impl FaultyRegionFixture {
         let now = tx.now().await.unwrap();
         let organisation = self.fleet.organisation;
         for monitor in states::load_monitors(&mut tx, organisation, &self.monitors).await.unwrap() {
-            self.snapshots.push((now, monitor.monitor_id, monitor.compute_verdict(now, Verdict::Up)));
+            self.snapshots.push((
+                now,
+                monitor.monitor_id,
+                monitor.compute_verdict(now, Verdict::Up),
+            ));
         }
         drop(tx);
         wait_for_clock_tick(&self.fleet).await;
@@ -140,8 +145,10 @@ async fn replay_accounts_for_distrusted_agents() {
         fixture.report(2, &all_monitors).await;
         fixture.correlate().await;
         let all_incidents: Vec<_> = fixture.fleet.incidents().await;
-        let fleet_incidents: Vec<_> =
-            all_incidents.iter().filter(|incident| incident.subject_kind != SubjectKind::Monitor).collect();
+        let fleet_incidents: Vec<_> = all_incidents
+            .iter()
+            .filter(|incident| incident.subject_kind != SubjectKind::Monitor)
+            .collect();
         assert_eq!(fleet_incidents.len(), 1, "both agents broke together");
         assert_eq!(fleet_incidents[0].subject_kind, SubjectKind::Region);
 
@@ -152,16 +159,24 @@ async fn replay_accounts_for_distrusted_agents() {
         fixture.correlate().await;
         fixture.report(1, &still_failing).await;
 
-        let has_unknown_region =
-            |evaluation: &Evaluation| evaluation.regions.iter().any(|region| region.state == RegionState::Unknown);
-        assert!(fixture.snapshots.iter().any(|(_, _, evaluation)| has_unknown_region(evaluation)), "nobody lost a vote");
+        let has_unknown_region = |evaluation: &Evaluation| {
+            evaluation.regions.iter().any(|region| region.state == RegionState::Unknown)
+        };
+        assert!(
+            fixture.snapshots.iter().any(|(_, _, evaluation)| has_unknown_region(evaluation)),
+            "nobody lost a vote"
+        );
         let (_, _, last) = fixture.snapshots.last().unwrap();
         assert_eq!(last.down, 0, "the votes are given back");
 
         let organisation_id = fixture.fleet.organisation;
         let mut tx = fixture.fleet.shared.store.read().await.unwrap();
         for (at, monitor, expected) in &fixture.snapshots {
-            let depth = LoadOptions { max_results: 10_000, max_missed_ranges: 1_000, include_messages: true };
+            let depth = LoadOptions {
+                max_results: 10_000,
+                max_missed_ranges: 1_000,
+                include_messages: true,
+            };
             let (_, monitor_history, _) =
                 history::load_as_of(&mut tx, organisation_id, *monitor, *at, depth).await.unwrap();
             let mut replay = Replay::new(&monitor_history, ReplayPolicy::Historical);
@@ -172,10 +187,14 @@ async fn replay_accounts_for_distrusted_agents() {
 
         for monitor in still_failing {
             let tx = fixture.fleet.shared.store.read().await.unwrap();
-            let report = backtest(tx, organisation_id, monitor, fixture.backtest_request(monitor).await);
+            let report =
+                backtest(tx, organisation_id, monitor, fixture.backtest_request(monitor).await);
             let report = report.await.unwrap();
             assert_eq!(report.current.len(), 1, "withdrawn with the votes: {:?}", report.current);
-            assert!(report.current.iter().all(|outage| outage.notifications.is_empty()), "{report:?}");
+            assert!(
+                report.current.iter().all(|outage| outage.notifications.is_empty()),
+                "{report:?}"
+            );
             assert_eq!(report.current[0].resolved_at, report.actual[0].resolved_at);
         }
     })

@@ -2,7 +2,7 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use crate::ingest::record::{recalculate_history, report, time_by_verdict};
-use hyperverge_control_core::correlation::{VoteExclusion, Verdict};
+use hyperverge_control_core::correlation::{Verdict, VoteExclusion};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::agents::{self, AgentState};
@@ -17,7 +17,11 @@ async fn no_vote_reasons(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<VoteEx
     regions.unwrap().items.iter().map(|item| item.no_vote_reason).collect()
 }
 
-async fn report_policy_denials(fleet: &mut Fleet, monitor: MonitorId, seconds: std::ops::Range<i64>) {
+async fn report_policy_denials(
+    fleet: &mut Fleet,
+    monitor: MonitorId,
+    seconds: std::ops::Range<i64>,
+) {
     let rows = seconds.map(|second| row(monitor, fleet.slot + second, Outcome::Policy)).collect();
     fleet.report(1, rows).await;
 }
@@ -28,7 +32,11 @@ async fn region_that_never_ran_check_has_no_vote() {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, (0, monitor), 0..30, &(20..65)).await;
-        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, None], "its first check is awaited");
+        assert_eq!(
+            no_vote_reasons(&fleet, monitor).await,
+            [None, None],
+            "its first check is awaited"
+        );
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
 
         report_policy_denials(&mut fleet, monitor, 0..99).await;

@@ -88,7 +88,10 @@ async fn random_bytes_close_only_offending_connection() {
         link.finish();
         while let Some(body) = link.receive().await {
             let is_fatal_rejection = matches!(&body, Body::Refusal(refusal) if refusal.fatal);
-            assert!(is_fatal_rejection || matches!(body, Body::Heartbeat(_) | Body::SetManifest(_)), "{body:?}");
+            assert!(
+                is_fatal_rejection || matches!(body, Body::Heartbeat(_) | Body::SetManifest(_)),
+                "{body:?}"
+            );
         }
     }
 

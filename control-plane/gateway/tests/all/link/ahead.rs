@@ -84,7 +84,9 @@ async fn hello_never_rewinds_lane() {
         let agent = gateway.enrolled_agent("eu-west").await;
         let (_link, welcome) = connect_with_lanes(&agent, &[lane_state(Lane::Live, 30)]).await;
         assert_eq!(next_numbers(&welcome), [30, 1], "a lane that the Hello does not name stays");
-        for stale_lanes in [vec![], vec![lane_state(Lane::Live, 0)], vec![lane_state(Lane::Live, 12)]] {
+        for stale_lanes in
+            [vec![], vec![lane_state(Lane::Live, 0)], vec![lane_state(Lane::Live, 12)]]
+        {
             let (_link, welcome) = connect_with_lanes(&agent, &stale_lanes).await;
             assert_eq!(next_numbers(&welcome), [30, 1], "{stale_lanes:?}");
         }
@@ -122,12 +124,20 @@ async fn unknown_set_version_triggers_new_set() {
         };
         let organisation = gateway.organisation;
         let id = agent.id();
-        assignments::replace_set(&mut tx, &gateway.shared.keys, organisation, &id, &set).await.unwrap();
+        assignments::replace_set(&mut tx, &gateway.shared.keys, organisation, &id, &set)
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
 
-        for (agent_version, is_due, expected_version) in [(70, false, 70), (90, true, 91), (90, true, 91)] {
+        for (agent_version, is_due, expected_version) in
+            [(70, false, 70), (90, true, 91), (90, true, 91)]
+        {
             let mut link = agent.connect().await;
-            link.send(agent_frame::Body::Hello(Hello { set_version: agent_version, ..agent.hello() })).await;
+            link.send(agent_frame::Body::Hello(Hello {
+                set_version: agent_version,
+                ..agent.hello()
+            }))
+            .await;
             assert!(matches!(link.receive().await, Some(Body::Welcome(_))));
             let mut tx = store.begin().await.unwrap();
             let agents = assignments::due_for_renewal(

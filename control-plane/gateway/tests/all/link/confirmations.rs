@@ -28,7 +28,9 @@ async fn request_confirmation(gateway: &TestGateway, agents: &[&FakeAgent]) -> C
         expires_at: now + TimeDelta::from_mins(1),
     };
     let regions: Vec<_> = agents.iter().map(|agent| (clock::new_id(), agent.id())).collect();
-    confirmations::start_round(&mut tx, gateway.organisation, &confirmation, &regions).await.unwrap();
+    confirmations::start_round(&mut tx, gateway.organisation, &confirmation, &regions)
+        .await
+        .unwrap();
     tx.commit().await.unwrap();
 
     tasks::confirmations::run_once(&gateway.shared).await.unwrap();
@@ -55,7 +57,11 @@ async fn each_session_receives_own_orders_once() {
 
     let first = request_confirmation(&gateway, &[&local_agent, &remote_agent]).await;
     assert_eq!(verify_order(&gateway, &local_agent, local_link.receive().await), first);
-    assert_eq!(verify_order(&gateway, &remote_agent, remote_link.receive().await), first, "signed by the other replica");
+    assert_eq!(
+        verify_order(&gateway, &remote_agent, remote_link.receive().await),
+        first,
+        "signed by the other replica"
+    );
 
     // The next frame must be the second order, not a repeat of the first.
     let second = request_confirmation(&gateway, &[&local_agent]).await;
@@ -78,11 +84,16 @@ async fn new_session_receives_only_open_orders() {
         assert_eq!(verify_order(&gateway, &agent, link.receive().await), id);
     }
 
-    gateway.execute(
-        "UPDATE burst_orders SET answered_at = 1 WHERE burst_id = (SELECT MIN(id) FROM bursts)",
-    )
-    .await;
+    gateway
+        .execute(
+            "UPDATE burst_orders SET answered_at = 1 WHERE burst_id = (SELECT MIN(id) FROM bursts)",
+        )
+        .await;
     drop(link);
     let (mut link, _) = agent.start_session().await;
-    assert_eq!(verify_order(&gateway, &agent, link.receive().await), pending, "it may not have arrived");
+    assert_eq!(
+        verify_order(&gateway, &agent, link.receive().await),
+        pending,
+        "it may not have arrived"
+    );
 }

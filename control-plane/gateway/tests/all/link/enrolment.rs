@@ -46,7 +46,10 @@ async fn expired_unknown_and_malformed_tokens_have_distinct_codes() {
     let agent = FakeAgent::new(gateway.address, gateway.public_key());
     let expired = gateway.create_token("eu-west", TimeDelta::from_millis(-1)).await;
     assert_eq!(rejection_code(&try_enroll(&agent, expired).await), Some(RefusalCode::TokenExpired));
-    assert_eq!(rejection_code(&try_enroll(&agent, vec![9; 32]).await), Some(RefusalCode::TokenUnknown));
+    assert_eq!(
+        rejection_code(&try_enroll(&agent, vec![9; 32]).await),
+        Some(RefusalCode::TokenUnknown)
+    );
     let Body::Refusal(rejection) = try_enroll(&agent, vec![9; 31]).await else { panic!() };
     assert_eq!(rejection.code(), RefusalCode::Malformed);
     assert_eq!(rejection.message, "enroll.token_secret must be 32 bytes");
@@ -77,14 +80,20 @@ async fn concurrent_enrolments_with_one_token_have_one_winner() {
     on_both_databases(async |store| {
         let gateway = TestGateway::with_store(store, acknowledge_all()).await;
         let secret = gateway.create_token("eu-west", TimeDelta::from_hours(1)).await;
-        let agents: Vec<_> = (0..8).map(|_| FakeAgent::new(gateway.address, gateway.public_key())).collect();
+        let agents: Vec<_> =
+            (0..8).map(|_| FakeAgent::new(gateway.address, gateway.public_key())).collect();
         let attempts = agents.iter().map(|agent| try_enroll(agent, secret.clone()));
         let responses = futures_util::future::join_all(attempts).await;
 
-        let winners: Vec<_> =
-            agents.iter().zip(&responses).filter(|(_, response)| matches!(response, Body::Enrolled(_))).collect();
+        let winners: Vec<_> = agents
+            .iter()
+            .zip(&responses)
+            .filter(|(_, response)| matches!(response, Body::Enrolled(_)))
+            .collect();
         assert_eq!(winners.len(), 1, "{responses:?}");
-        let losers = responses.iter().filter(|response| rejection_code(response) == Some(RefusalCode::TokenUsed));
+        let losers = responses
+            .iter()
+            .filter(|response| rejection_code(response) == Some(RefusalCode::TokenUsed));
         assert_eq!(losers.count(), agents.len() - 1, "{responses:?}");
 
         let mut tx = gateway.shared.store.read().await.unwrap();

@@ -44,7 +44,12 @@ pub(crate) struct FakeLink {
 
 impl FakeAgent {
     pub(crate) fn new(address: SocketAddr, pinned_key: VerifyingKey) -> Self {
-        Self { key: SigningKey::generate(&mut clock::rng()), address, pinned_key, process_id: [2; 16] }
+        Self {
+            key: SigningKey::generate(&mut clock::rng()),
+            address,
+            pinned_key,
+            process_id: [2; 16],
+        }
     }
 
     pub(crate) fn id(&self) -> String {
@@ -182,7 +187,9 @@ fn client_config(key: &SigningKey, pinned_key: &VerifyingKey, alpn: &[u8]) -> Cl
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(PinnedKeyVerifier(identity::to_spki(pinned_key))))
+        .with_custom_certificate_verifier(Arc::new(PinnedKeyVerifier(identity::to_spki(
+            pinned_key,
+        ))))
         .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(certified_key)));
     config.alpn_protocols = vec![alpn.to_vec()];
     ClientConfig::new(Arc::new(QuicClientConfig::try_from(config).unwrap()))

@@ -31,7 +31,10 @@ async fn session_survives_long_lock_on_agent_row() {
         if tx.dialect() == Dialect::Postgres {
             let count_delays = "SELECT COUNT(*) AS n FROM presence, leases
                 WHERE heard_at - since > 7000 AND name = 'delayed_heartbeats'";
-            eventually("the delay is noted", async || gateway.query_i64(count_delays).await == Some(1)).await;
+            eventually("the delay is noted", async || {
+                gateway.query_i64(count_delays).await == Some(1)
+            })
+            .await;
         }
     })
     .await;

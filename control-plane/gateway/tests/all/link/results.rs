@@ -81,7 +81,9 @@ async fn backpressure_slows_agent_without_losing_batches() {
 
     gate.add_permits(39);
     for number in 2..=40 {
-        assert!(matches!(link.receive().await, Some(Body::Acknowledged(ack)) if ack.number == number));
+        assert!(
+            matches!(link.receive().await, Some(Body::Acknowledged(ack)) if ack.number == number)
+        );
     }
 }
 

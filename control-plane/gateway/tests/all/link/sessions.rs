@@ -17,7 +17,8 @@ async fn welcome_contains_time_region_and_next_batch_numbers() {
     let (_link, welcome) = agent.start_session().await;
     let after = gateway.shared.store.now().await.unwrap();
 
-    let numbers: Vec<_> = welcome.lanes.iter().map(|state| (state.lane(), state.next_number)).collect();
+    let numbers: Vec<_> =
+        welcome.lanes.iter().map(|state| (state.lane(), state.next_number)).collect();
     assert_eq!(numbers, [(Lane::Live, 1), (Lane::Backlog, 42)]);
     assert_eq!(welcome.boot_time_ms, 77);
     assert_eq!(welcome.region, "eu-west");
@@ -28,7 +29,8 @@ async fn welcome_contains_time_region_and_next_batch_numbers() {
     );
     assert_eq!(gateway.shared.metrics.link_agents_connected.get(), 1);
 
-    let count_matching = "SELECT COUNT(*) AS n FROM agents WHERE version = '0.1.0' AND host_name = 'probe-1'
+    let count_matching =
+        "SELECT COUNT(*) AS n FROM agents WHERE version = '0.1.0' AND host_name = 'probe-1'
         AND capabilities LIKE '%probe:http%' AND session_id IS NOT NULL
         AND wall_skew_ms BETWEEN -5000 AND 5000";
     assert_eq!(gateway.query_i64(count_matching).await, Some(1));
@@ -75,7 +77,10 @@ async fn heartbeat_is_stored_and_returns_database_time() {
 
     let count_updated = "SELECT COUNT(*) AS n FROM agents
         WHERE last_heartbeat_at > 0 AND wall_skew_ms BETWEEN -3700000 AND -3500000";
-    eventually("the heartbeat is noted", async || gateway.query_i64(count_updated).await == Some(1)).await;
+    eventually("the heartbeat is noted", async || {
+        gateway.query_i64(count_updated).await == Some(1)
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -83,7 +88,8 @@ async fn revocation_promptly_closes_sessions_on_all_replicas() {
     let gateway = TestGateway::start().await;
     let replica = gateway.start_replica().await;
     let local_agent = gateway.enrolled_agent("eu-west").await;
-    let remote_agent = FakeAgent { address: replica.address, ..gateway.enrolled_agent("us-east").await };
+    let remote_agent =
+        FakeAgent { address: replica.address, ..gateway.enrolled_agent("us-east").await };
     let (mut first, _) = local_agent.start_session().await;
     let (mut second, _) = remote_agent.start_session().await;
 
@@ -164,7 +170,8 @@ async fn gateway_writes_heartbeats_without_connected_agents() {
     assert_eq!(gateway.query_i64(count_original_runs).await, Some(2), "without a pause");
 
     gateway.execute("UPDATE presence SET heard_at = heard_at - 20000").await;
-    eventually("a pause begins anew", async || gateway.query_i64(count_runs).await == Some(4)).await;
+    eventually("a pause begins anew", async || gateway.query_i64(count_runs).await == Some(4))
+        .await;
     assert_eq!(gateway.query_i64(count_original_runs).await, Some(2), "the earlier runs stay");
     drop(replica);
 }

@@ -23,9 +23,15 @@ async fn store_set(gateway: &TestGateway, agent_id: &str, version: i64, parts: &
 
     let mut tx = gateway.shared.store.begin().await.unwrap();
     assert!(
-        assignments::replace_set(&mut tx, &gateway.shared.keys, gateway.organisation, agent_id, &stored)
-            .await
-            .unwrap()
+        assignments::replace_set(
+            &mut tx,
+            &gateway.shared.keys,
+            gateway.organisation,
+            agent_id,
+            &stored
+        )
+        .await
+        .unwrap()
     );
     tx.commit().await.unwrap();
 }
@@ -54,7 +60,10 @@ async fn new_set_is_delivered_and_acceptance_recorded() {
 
     link.send(agent_frame::Body::SetAccepted(SetAccepted { version: 9 })).await;
     let count_accepted = "SELECT COUNT(*) AS n FROM agents WHERE accepted_version = 9";
-    eventually("the acceptance is noted", async || gateway.query_i64(count_accepted).await == Some(1)).await;
+    eventually("the acceptance is noted", async || {
+        gateway.query_i64(count_accepted).await == Some(1)
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -67,7 +76,10 @@ async fn current_set_is_not_resent() {
     link.send(agent_frame::Body::Hello(hello)).await;
     assert!(matches!(link.receive().await, Some(Body::Welcome(_))));
     let count_accepted = "SELECT COUNT(*) AS n FROM agents WHERE accepted_version = 7";
-    eventually("the held set is noted", async || gateway.query_i64(count_accepted).await == Some(1)).await;
+    eventually("the held set is noted", async || {
+        gateway.query_i64(count_accepted).await == Some(1)
+    })
+    .await;
 
     store_set(&gateway, &agent.id(), 8, &[b"newer"]).await;
     assert!(matches!(link.receive().await, Some(Body::SetManifest(_))));

@@ -97,9 +97,11 @@ impl TestGateway {
         let mut tx = self.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let region_id = clock::new_id();
-        let ensure_region = regions::get_or_insert(&mut tx, self.organisation, region_id, region, now);
+        let ensure_region =
+            regions::get_or_insert(&mut tx, self.organisation, region_id, region, now);
         ensure_region.await.unwrap();
-        let stored_region = regions::find_by_name(&mut tx, self.organisation, region).await.unwrap().unwrap();
+        let stored_region =
+            regions::find_by_name(&mut tx, self.organisation, region).await.unwrap().unwrap();
 
         let token = NewToken {
             trusted_keys: Default::default(),
@@ -143,13 +145,19 @@ impl TestGateway {
 }
 
 /// Waits until `condition` holds.
-pub(crate) async fn eventually<F: Future<Output = bool>>(description: &str, condition: impl Fn() -> F) {
+pub(crate) async fn eventually<F: Future<Output = bool>>(
+    description: &str,
+    condition: impl Fn() -> F,
+) {
     let wait = async {
         while !condition().await {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    assert!(tokio::time::timeout(TEST_TIMEOUT, wait).await.is_ok(), "never came true: {description}");
+    assert!(
+        tokio::time::timeout(TEST_TIMEOUT, wait).await.is_ok(),
+        "never came true: {description}"
+    );
 }
 
 /// Awaits `future`, panicking if it takes longer than `TEST_TIMEOUT`.

@@ -56,7 +56,9 @@ pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
     let mut draft = scheme::create_draft(&mut endpoint)?;
     draft.has_variables = true;
     for placeholder in dynamic_placeholders {
-        draft.add_omission(format!("the value of `{placeholder}…` in its body: a check sends the name"));
+        draft.add_omission(format!(
+            "the value of `{placeholder}…` in its body: a check sends the name"
+        ));
     }
 
     draft.set_interval_and_timeout(endpoint.interval, endpoint.client.timeout);
@@ -77,7 +79,9 @@ pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
     if spec.kind == Kind::Ssh && !has_login {
         // Without credentials, status 0 only means that the server sent its SSH banner, so the
         // condition is redundant.
-        endpoint.conditions.retain(|condition| !condition.trim().eq_ignore_ascii_case("[STATUS] == 0"));
+        endpoint
+            .conditions
+            .retain(|condition| !condition.trim().eq_ignore_ascii_case("[STATUS] == 0"));
     }
     condition::apply_all(&endpoint.conditions, &mut draft);
 

@@ -21,7 +21,8 @@ pub(super) fn create_draft(endpoint: &mut Endpoint) -> Result<Draft, String> {
         let mut draft = create_http_draft(endpoint, &url);
         // The scheme is unknown, so infer it from the conditions. Without a login, status and JSON
         // body conditions only apply to HTTP.
-        let is_http_condition = |condition: &String| condition.contains("[STATUS]") || condition.contains("[BODY].");
+        let is_http_condition =
+            |condition: &String| condition.contains("[STATUS]") || condition.contains("[BODY].");
         if !endpoint.conditions.iter().any(is_http_condition) {
             draft.pause(
                 "the scheme of its `url`, which is a variable: set `type` unless it is HTTP",

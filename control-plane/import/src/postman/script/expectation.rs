@@ -3,7 +3,7 @@
 use super::ScriptAnalyzer;
 use super::matcher::{translate_comparison, translate_matcher};
 use super::syntax::ChainSegment::{Call, Name};
-use super::syntax::{Expression, ChainSegment};
+use super::syntax::{ChainSegment, Expression};
 use super::term::{BODY_EXPR, JSON_EXPR, STATUS_EXPR, Term, field_access, header_access};
 use crate::values::to_unquoted_string;
 use hyperverge_protocol::expression;
@@ -70,7 +70,10 @@ impl ResponseTest {
 
 impl ScriptAnalyzer<'_, '_> {
     /// Translates the right-hand side of a legacy `tests["…"] = …` assignment.
-    pub(super) fn translate_condition(&mut self, condition: &Expression<'_>) -> Option<ResponseTest> {
+    pub(super) fn translate_condition(
+        &mut self,
+        condition: &Expression<'_>,
+    ) -> Option<ResponseTest> {
         let test = match condition {
             Expression::Comparison(operator, operands) => {
                 let subject = self.translate_term(&operands[0])?.to_cel();
@@ -78,7 +81,8 @@ impl ScriptAnalyzer<'_, '_> {
                 match expected {
                     // Emulate JavaScript's loose equality, under which `42 == "42"`.
                     Term::Literal(value)
-                        if matches!(*operator, "==" | "!=") && to_unquoted_string(&value).parse::<i64>().is_ok() =>
+                        if matches!(*operator, "==" | "!=")
+                            && to_unquoted_string(&value).parse::<i64>().is_ok() =>
                     {
                         match subject.as_str() {
                             STATUS_EXPR => translate_comparison(
@@ -95,7 +99,12 @@ impl ScriptAnalyzer<'_, '_> {
                             ),
                         }
                     }
-                    _ => translate_comparison(&subject, &operator[..operator.len().min(2)], &expected, false),
+                    _ => translate_comparison(
+                        &subject,
+                        &operator[..operator.len().min(2)],
+                        &expected,
+                        false,
+                    ),
                 }
             }
             Expression::Chain(parts) => {
@@ -120,7 +129,10 @@ impl ScriptAnalyzer<'_, '_> {
         test.validate()
     }
 
-    pub(super) fn translate_expectation(&mut self, parts: &[ChainSegment<'_>]) -> Option<Vec<ResponseTest>> {
+    pub(super) fn translate_expectation(
+        &mut self,
+        parts: &[ChainSegment<'_>],
+    ) -> Option<Vec<ResponseTest>> {
         let (mut subject, mut remaining) = match parts {
             [Name("pm"), Name("response"), rest @ ..] => (None, rest),
             [Name("pm"), Name("expect"), Call(arguments), rest @ ..] => match arguments.first()? {
@@ -140,7 +152,8 @@ impl ScriptAnalyzer<'_, '_> {
                 Some(Call(arguments)) => remaining.split_off_first().map(|_| &arguments[..]),
                 _ => None,
             };
-            let arguments = call.unwrap_or_default().iter().map(|argument| self.translate_argument(argument));
+            let arguments =
+                call.unwrap_or_default().iter().map(|argument| self.translate_argument(argument));
             let arguments = arguments.collect::<Option<Vec<_>>>()?;
             match (*word, &subject) {
                 ("not", _) => is_negated = true,
@@ -166,7 +179,9 @@ impl ScriptAnalyzer<'_, '_> {
     }
 
     fn translate_argument(&mut self, argument: &Expression<'_>) -> Option<Term> {
-        let Expression::Regex(source, flags) = argument else { return self.translate_term(argument) };
+        let Expression::Regex(source, flags) = argument else {
+            return self.translate_term(argument);
+        };
         let flags: String = flags.chars().filter(|flag| "ims".contains(*flag)).collect();
         let flags = if flags.is_empty() { flags } else { format!("(?{flags})") };
         // In JavaScript, `\w` and `\d` only match ASCII, so replace them with explicit ASCII
@@ -180,10 +195,15 @@ impl ScriptAnalyzer<'_, '_> {
     }
 }
 
-fn translate_response_matcher(matcher_name: &str, arguments: &[Term], is_negated: bool) -> Option<ResponseTest> {
+fn translate_response_matcher(
+    matcher_name: &str,
+    arguments: &[Term],
+    is_negated: bool,
+) -> Option<ResponseTest> {
     let named_status = |name: &str| {
-        let (_, first, last) =
-            NAMED_STATUSES.into_iter().find(|(candidate, ..)| candidate.eq_ignore_ascii_case(name))?;
+        let (_, first, last) = NAMED_STATUSES
+            .into_iter()
+            .find(|(candidate, ..)| candidate.eq_ignore_ascii_case(name))?;
         Some(ResponseTest::status(is_negated, |status| (first..=last).contains(&status)))
     };
     let json_path = |path: &str| {
@@ -194,16 +214,28 @@ fn translate_response_matcher(matcher_name: &str, arguments: &[Term], is_negated
     };
 
     Some(match (matcher_name, arguments) {
-        ("status", [Term::Literal(Value::String(reason))]) => named_status(&reason.replace(' ', ""))?,
-        ("status" | "statusCode", [code]) => translate_comparison(STATUS_EXPR, "==", code, is_negated),
+        ("status", [Term::Literal(Value::String(reason))]) => {
+            named_status(&reason.replace(' ', ""))?
+        }
+        ("status" | "statusCode", [code]) => {
+            translate_comparison(STATUS_EXPR, "==", code, is_negated)
+        }
         ("header", [Term::Literal(Value::String(name))]) => ResponseTest::assertion(
             is_negated,
             format!("{} in response.headers", json!(name.to_lowercase())),
         ),
-        ("header", [name, value]) if !is_negated => translate_comparison(&header_access(name)?, "==", value, false),
-        ("body" | "withBody", []) => ResponseTest::assertion(is_negated, "response.size > 0".to_owned()),
-        ("body", [text @ Term::Literal(Value::String(_))]) => translate_comparison(BODY_EXPR, "==", text, is_negated),
-        ("json" | "jsonBody", []) if !is_negated => ResponseTest::Assertion(format!("{JSON_EXPR} != null")),
+        ("header", [name, value]) if !is_negated => {
+            translate_comparison(&header_access(name)?, "==", value, false)
+        }
+        ("body" | "withBody", []) => {
+            ResponseTest::assertion(is_negated, "response.size > 0".to_owned())
+        }
+        ("body", [text @ Term::Literal(Value::String(_))]) => {
+            translate_comparison(BODY_EXPR, "==", text, is_negated)
+        }
+        ("json" | "jsonBody", []) if !is_negated => {
+            ResponseTest::Assertion(format!("{JSON_EXPR} != null"))
+        }
         ("jsonBody", [Term::Literal(Value::String(path))]) => {
             translate_matcher(&json_path(path), "undefined", &[], !is_negated)?
         }
@@ -213,7 +245,9 @@ fn translate_response_matcher(matcher_name: &str, arguments: &[Term], is_negated
         ("body" | "jsonBody", [object @ Term::Literal(Value::Object(_))]) => {
             translate_comparison(JSON_EXPR, "==", object, is_negated)
         }
-        ("jsonSchema", [Term::Literal(schema)]) if !is_negated => ResponseTest::Schema(schema.clone()),
+        ("jsonSchema", [Term::Literal(schema)]) if !is_negated => {
+            ResponseTest::Schema(schema.clone())
+        }
         (_, []) => named_status(matcher_name)?,
         _ => return None,
     })

@@ -6,16 +6,28 @@ use serde_json::Value;
 
 /// Builds a test that compares `subject` with `expected`. `operator` must be valid in both
 /// JavaScript and CEL.
-pub(super) fn translate_comparison(subject: &str, operator: &str, expected: &Term, is_negated: bool) -> ResponseTest {
+pub(super) fn translate_comparison(
+    subject: &str,
+    operator: &str,
+    expected: &Term,
+    is_negated: bool,
+) -> ResponseTest {
     let number = match expected {
         Term::Literal(value) if subject == STATUS_EXPR => value.as_f64(),
         _ => None,
     };
     let Some(number) = number else {
         return match (operator, is_negated) {
-            ("!=", false) => equality_test(subject, format!("{subject} == {}", expected.to_cel()), true),
-            ("==", _) => equality_test(subject, format!("{subject} == {}", expected.to_cel()), is_negated),
-            _ => ResponseTest::assertion(is_negated, format!("{subject} {operator} {}", expected.to_cel())),
+            ("!=", false) => {
+                equality_test(subject, format!("{subject} == {}", expected.to_cel()), true)
+            }
+            ("==", _) => {
+                equality_test(subject, format!("{subject} == {}", expected.to_cel()), is_negated)
+            }
+            _ => ResponseTest::assertion(
+                is_negated,
+                format!("{subject} {operator} {}", expected.to_cel()),
+            ),
         };
     };
 
@@ -62,17 +74,30 @@ pub(super) fn translate_matcher(
 
     let source = match (name, arguments) {
         ("oneOf", [Term::Literal(Value::Array(choices))]) if subject == STATUS_EXPR => {
-            return Some(ResponseTest::status(is_negated, |status| choices.contains(&status.into())));
+            return Some(ResponseTest::status(is_negated, |status| {
+                choices.contains(&status.into())
+            }));
         }
         ("within", [Term::Literal(low), Term::Literal(high)]) if subject == STATUS_EXPR => {
             let range = low.as_u64()?..=high.as_u64()?;
             return Some(ResponseTest::status(is_negated, |status| range.contains(&status.into())));
         }
         ("oneOf", [choices]) => {
-            return Some(equality_test(subject, format!("{subject} in {}", choices.to_cel()), is_negated));
+            return Some(equality_test(
+                subject,
+                format!("{subject} in {}", choices.to_cel()),
+                is_negated,
+            ));
         }
-        ("include" | "includes" | "contain" | "contains", [Term::Dynamic(needle)]) if needle == STATUS_EXPR => {
-            return translate_matcher(STATUS_EXPR, "oneOf", &[Term::Literal(subject.parse().ok()?)], is_negated);
+        ("include" | "includes" | "contain" | "contains", [Term::Dynamic(needle)])
+            if needle == STATUS_EXPR =>
+        {
+            return translate_matcher(
+                STATUS_EXPR,
+                "oneOf",
+                &[Term::Literal(subject.parse().ok()?)],
+                is_negated,
+            );
         }
         ("property", [Term::Literal(key), size]) if key == "length" => {
             format!("size({subject}) == {}", size.to_cel())
@@ -91,7 +116,9 @@ pub(super) fn translate_matcher(
                 presence_expression(subject)?
             )));
         }
-        ("undefined", []) => return Some(ResponseTest::assertion(!is_negated, presence_expression(subject)?)),
+        ("undefined", []) => {
+            return Some(ResponseTest::assertion(!is_negated, presence_expression(subject)?));
+        }
         ("empty", []) => format!("size({subject}) == 0"),
         ("length" | "lengthOf", [size]) => format!("size({subject}) == {}", size.to_cel()),
         ("property", [key]) => format!("{} in {subject}", key.to_cel()),
@@ -99,7 +126,9 @@ pub(super) fn translate_matcher(
             format!("{} == {}", field_access(subject, key), value.to_cel())
         }
         ("match", [pattern]) => format!("{subject}.matches({})", pattern.to_cel()),
-        ("a" | "an", [Term::Literal(Value::String(type_name))]) if !is_negated => type_check_expression(subject, type_name)?,
+        ("a" | "an", [Term::Literal(Value::String(type_name))]) if !is_negated => {
+            type_check_expression(subject, type_name)?
+        }
         ("include" | "includes" | "contain" | "contains" | "string", [needle]) => {
             return containment_test(subject, needle, is_negated);
         }
@@ -144,7 +173,9 @@ fn containment_test(subject: &str, needle: &Term, is_negated: bool) -> Option<Re
     Some(ResponseTest::Assertion(match needle {
         Term::Literal(Value::Object(_) | Value::Array(_)) => return None,
         _ if subject == BODY_EXPR || subject.starts_with("response.headers") => string_test,
-        Term::Literal(Value::String(_)) | Term::Dynamic(_) => format!("({string_test} || {list_test})"),
+        Term::Literal(Value::String(_)) | Term::Dynamic(_) => {
+            format!("({string_test} || {list_test})")
+        }
         Term::Literal(_) => list_test,
     }))
 }

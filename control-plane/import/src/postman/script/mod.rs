@@ -16,7 +16,7 @@ use hyperverge_protocol::redaction::excerpt;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use syntax::ChainSegment::{Call, Index, Name};
-use syntax::{Expression, StatementKind, Statement};
+use syntax::{Expression, Statement, StatementKind};
 use term::Term;
 use tokens::Token;
 
@@ -44,8 +44,9 @@ impl ScriptEffects {
     fn add_test(&mut self, test: ResponseTest) -> Option<()> {
         match test {
             ResponseTest::Status(mut allowed) => {
-                allowed
-                    .retain(|status| self.statuses.as_ref().is_none_or(|existing| existing.contains(status)));
+                allowed.retain(|status| {
+                    self.statuses.as_ref().is_none_or(|existing| existing.contains(status))
+                });
                 if allowed.is_empty() {
                     return None;
                 }

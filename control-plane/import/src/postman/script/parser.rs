@@ -1,6 +1,6 @@
 //! A recursive descent parser for a single JavaScript statement.
 
-use super::syntax::{Expression, StatementKind, ChainSegment, Statement, parse_statements};
+use super::syntax::{ChainSegment, Expression, Statement, StatementKind, parse_statements};
 use super::tokens::{SpannedToken, Token};
 use serde_json::{Map, Value};
 
@@ -63,7 +63,9 @@ impl<'a> Parser<'a> {
     fn parse_expression(&mut self) -> Option<Expression<'a>> {
         let left = self.parse_operand()?;
         match COMPARISON_OPERATORS.into_iter().find(|operator| self.consume(operator)) {
-            Some(operator) => Some(Expression::Comparison(operator, Box::new([left, self.parse_operand()?]))),
+            Some(operator) => {
+                Some(Expression::Comparison(operator, Box::new([left, self.parse_operand()?])))
+            }
             None => Some(left),
         }
     }
@@ -111,7 +113,9 @@ impl<'a> Parser<'a> {
                 _ => return None,
             },
             Token::Punct("[") => Expression::Literal(self.parse_list(Self::parse_literal)?.into()),
-            Token::Punct("{") => Expression::Literal(Map::from_iter(self.parse_list(Self::parse_field)?).into()),
+            Token::Punct("{") => {
+                Expression::Literal(Map::from_iter(self.parse_list(Self::parse_field)?).into())
+            }
             Token::Ident("function") if self.consume("(") && self.consume(")") => {
                 Expression::Function(self.parse_block()?)
             }

@@ -39,7 +39,10 @@ pub(super) enum ChainSegment<'a> {
     Call(Vec<Expression<'a>>),
 }
 
-pub(super) fn parse_statements<'a>(mut tokens: &'a [SpannedToken<'a>], depth: usize) -> Vec<Statement<'a>> {
+pub(super) fn parse_statements<'a>(
+    mut tokens: &'a [SpannedToken<'a>],
+    depth: usize,
+) -> Vec<Statement<'a>> {
     let mut parsed = Vec::new();
     while !tokens.is_empty() {
         let (statement_tokens, rest) = tokens.split_at(statement_length(tokens));
@@ -49,7 +52,10 @@ pub(super) fn parse_statements<'a>(mut tokens: &'a [SpannedToken<'a>], depth: us
             .map_or(statement_tokens, |(_, without_semicolon)| without_semicolon);
 
         let mut parser = Parser { tokens: statement_tokens, depth };
-        let kind = parser.parse_statement().filter(|_| parser.tokens.is_empty()).unwrap_or(StatementKind::Unsupported);
+        let kind = parser
+            .parse_statement()
+            .filter(|_| parser.tokens.is_empty())
+            .unwrap_or(StatementKind::Unsupported);
         if !statement_tokens.is_empty() {
             parsed.push(Statement { tokens: statement_tokens, kind });
         }
@@ -72,7 +78,8 @@ fn statement_length(tokens: &[SpannedToken<'_>]) -> usize {
             _ => {}
         }
 
-        let ends_value = !matches!(token, Token::Punct(punct) if !matches!(*punct, ")" | "]" | "}"));
+        let ends_value =
+            !matches!(token, Token::Punct(punct) if !matches!(*punct, ")" | "]" | "}"));
         let starts_statement = |next: &SpannedToken<'_>| matches!(next.token, Token::Ident(name) if !matches!(name, "else" | "catch" | "finally"));
         let ends_condition = *token == Token::Punct(")")
             && matches!(tokens[0].token, Token::Ident("if" | "for" | "while"));

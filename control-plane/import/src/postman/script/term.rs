@@ -2,7 +2,7 @@
 
 use super::ScriptAnalyzer;
 use super::syntax::ChainSegment::{Call, Index, Name};
-use super::syntax::{Expression, ChainSegment};
+use super::syntax::{ChainSegment, Expression};
 use crate::postman::variables::{Variable, flow_variable_name};
 use hyperverge_protocol::limits::MAX_ASSERTION_BYTES;
 use serde_json::{Value, json};
@@ -75,7 +75,10 @@ impl ScriptAnalyzer<'_, '_> {
     }
 
     /// Translates the start of a chain, and returns the resulting term and the remaining segments.
-    fn translate_chain_head<'p, 's>(&mut self, parts: &'p [ChainSegment<'s>]) -> Option<(Term, &'p [ChainSegment<'s>])> {
+    fn translate_chain_head<'p, 's>(
+        &mut self,
+        parts: &'p [ChainSegment<'s>],
+    ) -> Option<(Term, &'p [ChainSegment<'s>])> {
         let dynamic = |source: &str| Term::Dynamic(source.to_owned());
         Some(match parts {
             [Name("pm"), Name("response"), rest @ ..] => match rest {
@@ -93,7 +96,8 @@ impl ScriptAnalyzer<'_, '_> {
                 (dynamic(&header_access(&self.translate_term(name.first()?)?)?), rest)
             }
             [Name("JSON"), Name("parse"), Call(text), rest @ ..] => {
-                (self.translate_term(text.first()?)?.to_cel() == BODY_EXPR).then(|| (dynamic(JSON_EXPR), rest))?
+                (self.translate_term(text.first()?)?.to_cel() == BODY_EXPR)
+                    .then(|| (dynamic(JSON_EXPR), rest))?
             }
             [Name("pm"), Name(_), Name("get"), Call(name), rest @ ..]
             | [
@@ -127,7 +131,9 @@ impl ScriptAnalyzer<'_, '_> {
                 None
             }
             Variable::Known(value) => Some(Term::Literal(value)),
-            Variable::Extracted(_) => Some(Term::Dynamic(field_access("values", &json!(flow_variable_name(name))))),
+            Variable::Extracted(_) => {
+                Some(Term::Dynamic(field_access("values", &json!(flow_variable_name(name)))))
+            }
             _ => None,
         }
     }

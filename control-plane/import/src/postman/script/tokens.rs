@@ -30,14 +30,17 @@ pub(super) fn tokenize(source: &str) -> Vec<SpannedToken<'_>> {
     let mut rest = source;
     let mut line = 1;
     while let Some(first) = rest.chars().next() {
-        let len_while = |predicate: fn(char) -> bool| rest.find(|c| !predicate(c)).unwrap_or(rest.len());
+        let len_while =
+            |predicate: fn(char) -> bool| rest.find(|c| !predicate(c)).unwrap_or(rest.len());
         let after_value =
             !matches!(tokens.last().map(|last| &last.token), Some(Token::Punct("(" | "," | "=")));
 
         let (token, length) = match first {
             _ if first.is_whitespace() => (None, first.len_utf8()),
             _ if rest.starts_with("//") => (None, len_while(|c| c != '\n')),
-            _ if rest.starts_with("/*") => (None, rest.find("*/").map_or(rest.len(), |index| index + 2)),
+            _ if rest.starts_with("/*") => {
+                (None, rest.find("*/").map_or(rest.len(), |index| index + 2))
+            }
             '"' | '\'' | '`' => {
                 let end = find_closing_quote(rest, first);
                 (Some(parse_string(&rest[1..end], first)), rest.ceil_char_boundary(end + 1))
@@ -45,14 +48,19 @@ pub(super) fn tokenize(source: &str) -> Vec<SpannedToken<'_>> {
             '/' if !after_value => {
                 let end = find_closing_quote(rest, '/');
                 let flags_start = rest.ceil_char_boundary(end + 1);
-                let flags_len = rest[flags_start..].bytes().take_while(u8::is_ascii_alphabetic).count();
-                (Some(Token::Regex(&rest[1..end], &rest[flags_start..flags_start + flags_len])), flags_start + flags_len)
+                let flags_len =
+                    rest[flags_start..].bytes().take_while(u8::is_ascii_alphabetic).count();
+                (
+                    Some(Token::Regex(&rest[1..end], &rest[flags_start..flags_start + flags_len])),
+                    flags_start + flags_len,
+                )
             }
             '0'..='9' => {
                 let length = len_while(|c| c.is_ascii_alphanumeric() || c == '.');
                 (
                     Some(
-                        serde_json::from_str(&rest[..length]).map_or(Token::Unsupported, Token::Literal),
+                        serde_json::from_str(&rest[..length])
+                            .map_or(Token::Unsupported, Token::Literal),
                     ),
                     length,
                 )

@@ -54,7 +54,8 @@ pub(super) fn is_accurate(notice: &Notice, down: &BTreeSet<String>) -> bool {
         };
     };
 
-    let failing: Vec<_> = group.details.iter().filter(|member| member.resolved_at.is_none()).collect();
+    let failing: Vec<_> =
+        group.details.iter().filter(|member| member.resolved_at.is_none()).collect();
     let is_count_valid = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
         // Monitors that a parent suppresses are listed, but not counted.
         Some(count) if !is_resolution => (1..=failing.len()).contains(&count),

@@ -100,7 +100,9 @@ impl World {
         match action {
             "down" => {
                 monitor.is_down = !monitor.is_down;
-                api.env.set_failing_regions(&[monitor.id], if monitor.is_down { &[0, 1] } else { &[] }).await;
+                api.env
+                    .set_failing_regions(&[monitor.id], if monitor.is_down { &[0, 1] } else { &[] })
+                    .await;
             }
             "notify" => monitor.notify = Some(channel),
             "severity" => monitor.is_warning = !monitor.is_warning,
@@ -113,7 +115,8 @@ impl World {
                     .await
                     .into_iter()
                     .filter(|incident| incident.state == IncidentState::Open);
-                if let Some(incident) = open.find(|incident| incident.subject_name == monitor.name) {
+                if let Some(incident) = open.find(|incident| incident.subject_name == monitor.name)
+                {
                     api.acknowledge(incident.id).await;
                 }
             }
@@ -125,7 +128,8 @@ impl World {
         if matches!(action, "notify" | "severity" | "parent") {
             self.save_monitor(index).await;
         }
-        self.advance_time(TimeDelta::from_millis([0, 0, 10_000, 70_000][rng.random_range(0..4)])).await;
+        self.advance_time(TimeDelta::from_millis([0, 0, 10_000, 70_000][rng.random_range(0..4)]))
+            .await;
     }
 
     async fn save_monitor(&self, index: usize) {
@@ -170,8 +174,12 @@ impl World {
 
         for wait in [TimeDelta::ZERO, ms] {
             self.api.env.advance_time(wait).await;
-            let down: Vec<MonitorId> =
-                self.monitors.iter().filter(|monitor| monitor.is_down).map(|monitor| monitor.id).collect();
+            let down: Vec<MonitorId> = self
+                .monitors
+                .iter()
+                .filter(|monitor| monitor.is_down)
+                .map(|monitor| monitor.id)
+                .collect();
             self.api.env.set_failing_regions(&down, &[0, 1]).await;
             hyperverge_control_scheduler::channels::run_once(
                 &self.api.env.base.shared,
@@ -187,10 +195,15 @@ impl World {
     async fn deliver(&mut self) {
         const SELECT_PENDING: &str = "SELECT d.id, d.channel_id, c.name, d.notice FROM deliveries d
             JOIN channels c ON c.id = d.channel_id WHERE d.state = 'pending' ORDER BY d.id";
-        const UPDATE_STATE: &str = "UPDATE deliveries SET state = $2, settled_at = $3 WHERE id = $1";
+        const UPDATE_STATE: &str =
+            "UPDATE deliveries SET state = $2, settled_at = $3 WHERE id = $1";
 
-        let down: BTreeSet<String> =
-            self.monitors.iter().filter(|monitor| monitor.is_down).map(|monitor| monitor.name.clone()).collect();
+        let down: BTreeSet<String> = self
+            .monitors
+            .iter()
+            .filter(|monitor| monitor.is_down)
+            .map(|monitor| monitor.name.clone())
+            .collect();
         let mut tx = self.api.env.begin().await;
         let now = tx.now().await.unwrap();
         let organisation = self.api.env.organisation();
@@ -226,9 +239,12 @@ impl World {
             } else {
                 self.delivered.apply(&channel, &notice);
             }
-            tx.execute(UPDATE_STATE, params![id, if is_failing { "dead" } else { "delivered" }, now])
-                .await
-                .unwrap();
+            tx.execute(
+                UPDATE_STATE,
+                params![id, if is_failing { "dead" } else { "delivered" }, now],
+            )
+            .await
+            .unwrap();
         }
         tx.commit().await.unwrap();
     }
@@ -243,24 +259,34 @@ impl World {
             self.advance_time(TimeDelta::from_secs(110)).await;
         }
 
-        let incidents =
-            self.api.env.incidents().await.into_iter().filter(|incident| incident.resolved_at.is_none());
-        let states: BTreeMap<_, _> = incidents.map(|incident| (incident.subject_name, incident.state)).collect();
-        for monitor in self.monitors.iter().filter(|monitor| monitor.is_down && monitor.silence.is_none()) {
+        let incidents = self
+            .api
+            .env
+            .incidents()
+            .await
+            .into_iter()
+            .filter(|incident| incident.resolved_at.is_none());
+        let states: BTreeMap<_, _> =
+            incidents.map(|incident| (incident.subject_name, incident.state)).collect();
+        for monitor in
+            self.monitors.iter().filter(|monitor| monitor.is_down && monitor.silence.is_none())
+        {
             let is_suppressed = monitor.has_parent && self.monitors[PARENT].is_down;
             let is_open = states[&monitor.name] == IncidentState::Open;
             let has_alert = |channel: &str| {
-                let mut alerts = self.delivered.0.iter().filter(|((recipient, _), _)| recipient == channel);
+                let mut alerts =
+                    self.delivered.0.iter().filter(|((recipient, _), _)| recipient == channel);
                 alerts.any(|(_, alert)| {
-                    alert.monitor_names.contains(&monitor.name) && (alert.is_critical || monitor.is_warning)
+                    alert.monitor_names.contains(&monitor.name)
+                        && (alert.is_critical || monitor.is_warning)
                 })
             };
             // Once an outage is acknowledged, an alert on any one channel is enough.
             let is_alerted = if is_open {
-self.channels_for(monitor).into_iter().all(has_alert)
-} else {
-CHANNELS.into_iter().any(has_alert)
-};
+                self.channels_for(monitor).into_iter().all(has_alert)
+            } else {
+                CHANNELS.into_iter().any(has_alert)
+            };
             assert!(
                 is_alerted || is_suppressed,
                 "{monitor:?} is not held: {:#?} after {:#?}",
@@ -271,7 +297,8 @@ CHANNELS.into_iter().any(has_alert)
 
         for ((channel, _), alert) in &self.delivered.0 {
             let justifies_alert = |monitor: &Monitor| {
-                alert.monitor_names.contains(&monitor.name) && monitor.routed_channels.contains(&**channel)
+                alert.monitor_names.contains(&monitor.name)
+                    && monitor.routed_channels.contains(&**channel)
             };
             assert!(
                 self.monitors.iter().any(justifies_alert),
@@ -283,7 +310,13 @@ CHANNELS.into_iter().any(has_alert)
 
     pub(super) async fn recover_and_verify(&mut self) {
         self.monitors.iter_mut().for_each(|monitor| monitor.is_down = false);
-        self.api.env.set_failing_regions(&Vec::from_iter(self.monitors.iter().map(|monitor| monitor.id)), &[]).await;
+        self.api
+            .env
+            .set_failing_regions(
+                &Vec::from_iter(self.monitors.iter().map(|monitor| monitor.id)),
+                &[],
+            )
+            .await;
         self.settle_and_verify().await;
         assert!(
             self.delivered.0.is_empty() && self.enqueued.0.is_empty(),

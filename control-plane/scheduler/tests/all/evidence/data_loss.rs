@@ -7,8 +7,8 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::{certificates, latency};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::{params, regions};
-use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use hyperverge_test_fixtures::editor::{HOUR, timestamp_json};
+use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use serde_json::json;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,13 +68,12 @@ impl DataLoss {
                     Self::Silence => ("POST silences", "comment"),
                     _ => ("POST maintenance-windows", "name"),
                 };
-                env
-                    .request(
-                        request,
-                        json!({ field: "work", "matchers": matchers, "ends_at": ends_at }),
-                        201,
-                    )
-                    .await;
+                env.request(
+                    request,
+                    json!({ field: "work", "matchers": matchers, "ends_at": ends_at }),
+                    201,
+                )
+                .await;
                 // Advance past the short window of every burn rate rule.
                 harness.deliver_and_advance(13 * HOUR / 2).await;
             }
@@ -99,7 +98,9 @@ impl DataLoss {
                     .execute_sql("UPDATE agents SET complete_through = $1", params![now - HOUR])
                     .await;
                 // Skip evaluation, because nothing runs while the control plane is down.
-                return fixture.execute_sql("UPDATE assignments SET assigned_at = 1", params![]).await;
+                return fixture
+                    .execute_sql("UPDATE assignments SET assigned_at = 1", params![])
+                    .await;
             }
         }
 

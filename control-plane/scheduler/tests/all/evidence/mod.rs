@@ -1,15 +1,15 @@
 //! Tests that a failing subject is never shown as healthy just because its data stops arriving,
 //! whatever the reason.
 
-mod views;
-mod subjects;
 mod data_loss;
+mod subjects;
+mod views;
 
-use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
+use data_loss::DataLoss;
 use hyperverge_test_fixtures::editor::HOUR;
+use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use subjects::Subject;
-use data_loss::DataLoss;
 
 const NO_VIEWS: [String; 0] = [];
 
@@ -28,7 +28,10 @@ async fn assert_never_shown_healthy(subject: Subject) {
 
             let resolution = env.get(&format!("incidents/{}", incident.id)).await["end"].take();
             let must_stay_open = !loss.stops_monitoring() && subject != Subject::Slowdown;
-            assert!(!must_stay_open || resolution.is_null(), "{subject:?} after {loss:?}: {resolution}");
+            assert!(
+                !must_stay_open || resolution.is_null(),
+                "{subject:?} after {loss:?}: {resolution}"
+            );
         })
         .await;
     }
@@ -78,7 +81,8 @@ async fn monitor_is_shown_healthy_only_while_results_arrive() {
             if has_downtime {
                 loss.apply(&mut env, Subject::Outage, monitor).await;
             }
-            let healthy_views = views::showing_healthy(&mut env, Subject::Outage, loss, monitor).await;
+            let healthy_views =
+                views::showing_healthy(&mut env, Subject::Outage, loss, monitor).await;
             assert_eq!(healthy_views.len(), expected_count, "{healthy_views:?}");
         })
         .await;

@@ -9,8 +9,8 @@ use hyperverge_control_services::evaluation::evaluate_jobs;
 use hyperverge_control_store::results::NewResult;
 use hyperverge_control_store::{params, states};
 use hyperverge_protocol::outcome::Outcome;
-use hyperverge_test_fixtures::latency_fixture::{LatencyFixture, CHECK_INTERVAL};
 use hyperverge_test_fixtures::editor::HOUR;
+use hyperverge_test_fixtures::latency_fixture::{CHECK_INTERVAL, LatencyFixture};
 use serde_json::{Value, json};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,9 +88,13 @@ async fn fail_every_third_check(env: &LatencyFixture, now: Timestamp) {
         }
     }
 
-    states::save_evaluation_hints(&mut tx, organisation, &[states::EvaluationHints::with_recent(monitor, recent)])
-        .await
-        .unwrap();
+    states::save_evaluation_hints(
+        &mut tx,
+        organisation,
+        &[states::EvaluationHints::with_recent(monitor, recent)],
+    )
+    .await
+    .unwrap();
     env.regions.set_failing_regions_in_tx(&mut tx, &[monitor], &[]).await;
     tx.commit().await.unwrap();
 }
@@ -98,7 +102,8 @@ async fn fail_every_third_check(env: &LatencyFixture, now: Timestamp) {
 async fn miss_heartbeat(env: &LatencyFixture) -> MonitorId {
     let job =
         json!({ "name": "backup", "kind": "heartbeat", "target": "a backup", "interval": "10m" });
-    let created: Value = serde_json::from_str(&env.request("POST monitors", job, 201).await).unwrap();
+    let created: Value =
+        serde_json::from_str(&env.request("POST monitors", job, 201).await).unwrap();
     let id = created["id"].as_str().unwrap().parse().unwrap();
     let organisation = env.regions.organisation();
 
@@ -130,10 +135,6 @@ async fn serve_expiring_certificate(env: &mut LatencyFixture, now: Timestamp) {
     env.run_checks(3, expire_soon).await;
 
     let sql = "INSERT INTO expiring_certificates (organisation_id, monitor_id) VALUES ($1, $2)";
-    env
-        .regions
-        .base
-        .execute_sql(sql, params![env.regions.organisation(), env.monitors[0]])
-        .await;
+    env.regions.base.execute_sql(sql, params![env.regions.organisation(), env.monitors[0]]).await;
     certificates::run_once(&env.regions.base.shared, &mut Default::default()).await.unwrap();
 }

@@ -1,11 +1,11 @@
 //! Queries every view that shows a subject's health.
 
-use super::subjects::Subject;
 use super::data_loss::DataLoss;
+use super::subjects::Subject;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use hyperverge_test_fixtures::editor::timestamp_json;
+use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use serde_json::{Value, json};
 
 /// Publishes a status page that shows the monitor both alone and combined with the healthy `login`
@@ -30,19 +30,30 @@ pub(super) async fn showing_healthy(
 
     let mut healthy = Vec::new();
     let incidents = env.get("incidents").await["items"].take();
-    let recovered =
-        incidents.as_array().unwrap().iter().filter(|incident| incident["end"]["kind"] == "recovered");
+    let recovered = incidents
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|incident| incident["end"]["kind"] == "recovered");
     healthy.extend(recovered.map(|incident| format!("incident: {}", incident["summary"])));
 
-    let resolutions =
-        env.regions.outbox().await.into_iter().filter(|(_, notice)| notice.kind == NoticeKind::Resolved);
-    let recoveries = resolutions.filter(|(_, notice)| notice.ending().is_none_or(|end| end.is_recovery()));
+    let resolutions = env
+        .regions
+        .outbox()
+        .await
+        .into_iter()
+        .filter(|(_, notice)| notice.kind == NoticeKind::Resolved);
+    let recoveries =
+        resolutions.filter(|(_, notice)| notice.ending().is_none_or(|end| end.is_recovery()));
     healthy.extend(recoveries.map(|(_, notice)| format!("notification: {}", notice.summary)));
 
     if matches!(subject, Subject::Outage | Subject::FailureRate | Subject::Job) {
         let views = uptime_views(env, (subject, loss), monitor, from.as_str().unwrap()).await;
         healthy.extend(
-            views.into_iter().filter(|(_, is_healthy)| *is_healthy).map(|(view, _)| view.to_owned()),
+            views
+                .into_iter()
+                .filter(|(_, is_healthy)| *is_healthy)
+                .map(|(view, _)| view.to_owned()),
         );
     }
     healthy
@@ -68,7 +79,8 @@ async fn uptime_views(
     // An SLO with remaining budget may legitimately be met while there is data showing that its
     // monitor is failing.
     let has_data =
-        !matches!(loss, DataLoss::Pause | DataLoss::AgentOffline | DataLoss::ControlPlaneDowntime) || subject == Subject::Job;
+        !matches!(loss, DataLoss::Pause | DataLoss::AgentOffline | DataLoss::ControlPlaneDowntime)
+            || subject == Subject::Job;
     let is_met = objective["budget"]["status"] == "met";
     [
         ("its own part", is_up(0)),

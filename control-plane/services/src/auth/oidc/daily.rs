@@ -6,7 +6,7 @@
 
 use super::provider::Provider;
 use super::standing::{apply_decision, set_refresh_token, suspend_user};
-use crate::limits::{SSO_REVALIDATION_BATCH_SIZE, SSO_RETRY_DELAY};
+use crate::limits::{SSO_RETRY_DELAY, SSO_REVALIDATION_BATCH_SIZE};
 use crate::notify::spawn_account_email;
 use crate::shared::Shared;
 use hyperverge_control_core::people::{AccessDecision, Membership};
@@ -22,7 +22,9 @@ use tokio_util::sync::CancellationToken;
 pub async fn run_once(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<(), StoreError> {
     let issuer = shared.settings().oidc.issuer.clone();
     let mut cached_provider = None;
-    for _ in (0..SSO_REVALIDATION_BATCH_SIZE).take_while(|_| !issuer.is_empty() && !stop.is_cancelled()) {
+    for _ in
+        (0..SSO_REVALIDATION_BATCH_SIZE).take_while(|_| !issuer.is_empty() && !stop.is_cancelled())
+    {
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
         let due = identities::claim_due(&mut tx, &issuer, now, now + SSO_RETRY_DELAY).await?;
@@ -52,7 +54,9 @@ async fn revalidate_user(provider: &Provider, mut identity: Identity) -> Result<
 
     let Some(token) = decrypt_refresh_token(provider, &identity) else {
         warn!(%person, "a refresh token is not usable; the person is not checked until they sign in");
-        let Some((mut tx, _, mut identity)) = lock_if_unchanged(shared, &identity).await? else { return Ok(()) };
+        let Some((mut tx, _, mut identity)) = lock_if_unchanged(shared, &identity).await? else {
+            return Ok(());
+        };
         identity.clear_refresh_token();
         identities::upsert(&mut tx, &identity).await?;
         return tx.commit().await;
@@ -75,7 +79,9 @@ async fn revalidate_user(provider: &Provider, mut identity: Identity) -> Result<
     // The old refresh token may now be invalid, so store its replacement before anything else can
     // fail.
     if let Some(new_token) = response.refresh_token() {
-        let Some((mut tx, _, stored)) = lock_if_unchanged(shared, &identity).await? else { return Ok(()) };
+        let Some((mut tx, _, stored)) = lock_if_unchanged(shared, &identity).await? else {
+            return Ok(());
+        };
         identity = stored;
         set_refresh_token(shared, &provider.settings, &mut identity, new_token.secret());
         identities::upsert(&mut tx, &identity).await?;
@@ -87,7 +93,9 @@ async fn revalidate_user(provider: &Provider, mut identity: Identity) -> Result<
         Err(error) => return log_failure(error.to_string()),
     };
 
-    let Some((mut tx, user, identity)) = lock_if_unchanged(shared, &identity).await? else { return Ok(()) };
+    let Some((mut tx, user, identity)) = lock_if_unchanged(shared, &identity).await? else {
+        return Ok(());
+    };
     let current = Membership { role: user.role, source: identity.role_source };
     match provider.settings.policy().evaluate(&claims, Some(current)) {
         AccessDecision::Deny(reason) => return log_failure(reason.to_string()),

@@ -56,7 +56,9 @@ pub async fn link_subject(
     }
     match identities::find_by_subject(tx, issuer, subject).await? {
         Some(linked) if linked.user_id == user.id => return Ok(Ok(None)),
-        Some(_) => return invalid_subject("is linked to another person; remove or unlink them first"),
+        Some(_) => {
+            return invalid_subject("is linked to another person; remove or unlink them first");
+        }
         None => {}
     }
 

@@ -84,8 +84,8 @@ impl Provider {
         let redirect_url = RedirectUrl::new(format!("{base_url}/api/v1/auth/oidc/callback"));
         let redirect_url = redirect_url.map_err(|error| log_error(&error))?;
         let client_id = ClientId::new(settings.client_id.clone());
-        let client =
-            CoreClient::from_provider_metadata(metadata, client_id, secret).set_redirect_uri(redirect_url);
+        let client = CoreClient::from_provider_metadata(metadata, client_id, secret)
+            .set_redirect_uri(redirect_url);
         Ok(Self { settings, client, shared: shared.clone() })
     }
 
@@ -101,7 +101,9 @@ impl Provider {
             .authorize_url(flow, CsrfToken::new_random, Nonce::new_random)
             .add_scopes(scopes.cloned().map(Scope::new))
             .set_pkce_challenge(challenge);
-        for (name, value) in self.settings.parameters.iter().filter_map(|param| param.split_once('=')) {
+        for (name, value) in
+            self.settings.parameters.iter().filter_map(|param| param.split_once('='))
+        {
             request = request.add_extra_param(name.trim(), value.trim());
         }
 
@@ -117,7 +119,11 @@ impl Provider {
     }
 
     /// Exchanges an authorisation code for the user's verified identity.
-    pub async fn finish_flow(&self, flow_state: &AuthFlowState, code: String) -> Result<IdentityAssertion, OidcError> {
+    pub async fn finish_flow(
+        &self,
+        flow_state: &AuthFlowState,
+        code: String,
+    ) -> Result<IdentityAssertion, OidcError> {
         let request = self
             .client
             .exchange_code(AuthorizationCode::new(code))?
@@ -126,12 +132,14 @@ impl Provider {
         let response = response.map_err(|error| OidcError::TokenRequest(error_chain(&error)))?;
 
         let token = response.id_token().ok_or(OidcError::MissingIdToken)?;
-        let (subject, claims) = self.verify_id_token(token, &Nonce::new(flow_state.nonce.clone()))?;
+        let (subject, claims) =
+            self.verify_id_token(token, &Nonce::new(flow_state.nonce.clone()))?;
         let claims = self.collect_claims(&response, &subject, Some(claims)).await;
 
         let refresh_token = response.refresh_token().map(|token| token.secret().clone());
         let refresh_token = refresh_token.filter(|token| super::statement::is_long_lived(token));
-        if refresh_token.is_none() && self.settings.scopes.iter().any(|scope| scope == "offline_access")
+        if refresh_token.is_none()
+            && self.settings.scopes.iter().any(|scope| scope == "offline_access")
         {
             warn!(
                 "the sign-in provider gave no lasting refresh token, so it cannot be asked daily; \

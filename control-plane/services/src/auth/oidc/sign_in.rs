@@ -10,7 +10,7 @@ use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::{
-    AccessDecision, LocalAccount, Membership, EmailVerification, DenialReason, RoleSource, email,
+    AccessDecision, DenialReason, EmailVerification, LocalAccount, Membership, RoleSource, email,
 };
 use hyperverge_control_store::accounts::{self, Account};
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
@@ -38,7 +38,11 @@ type SignInResult = Result<Result<User, DenialReason>, StoreError>;
 ///
 /// The caller must lock the organisation first, and must commit even after a rejection, which may
 /// revoke the user's access. Send `emails` after the commit.
-pub async fn sign_in(tx: &mut Tx, request: &SsoSignIn<'_>, emails: &mut Vec<AccountEmail>) -> SignInResult {
+pub async fn sign_in(
+    tx: &mut Tx,
+    request: &SsoSignIn<'_>,
+    emails: &mut Vec<AccountEmail>,
+) -> SignInResult {
     let IdentityAssertion { subject, claims, .. } = request.assertion;
     let issuer = &request.settings.issuer;
     let policy = request.settings.policy();
@@ -51,8 +55,14 @@ pub async fn sign_in(tx: &mut Tx, request: &SsoSignIn<'_>, emails: &mut Vec<Acco
         let Some(account) = account else { return Ok(Err(DenialReason::OtherOrganisation)) };
         let current = Membership { role: account.user.role, source: identity.role_source };
         sync_email(tx, request, &account).await?;
-        return complete_sign_in(tx, request, &account.user, identity, policy.evaluate(claims, Some(current)))
-            .await;
+        return complete_sign_in(
+            tx,
+            request,
+            &account.user,
+            identity,
+            policy.evaluate(claims, Some(current)),
+        )
+        .await;
     }
 
     if let Some(user) = &request.linking_user {
@@ -68,7 +78,8 @@ pub async fn sign_in(tx: &mut Tx, request: &SsoSignIn<'_>, emails: &mut Vec<Acco
         return create_account(tx, request, address).await;
     };
     let user = &account.user;
-    let is_linked = identities::find_by_user(tx, issuer, (user.organisation, user.id)).await?.is_some();
+    let is_linked =
+        identities::find_by_user(tx, issuer, (user.organisation, user.id)).await?.is_some();
     if is_linked || account.is_suspended {
         return Ok(Err(DenialReason::NotLinked));
     }
@@ -87,9 +98,12 @@ async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> 
     let organisation = request.organisation;
     let now = tx.now().await?;
     let invitations = links::list_invitations(tx, organisation, now).await?;
-    let invitation = invitations.iter().find(|link| link.email == email && request.is_email_verified());
-    let invited_as = invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
-    let membership = match request.settings.policy().evaluate(&request.assertion.claims, invited_as) {
+    let invitation =
+        invitations.iter().find(|link| link.email == email && request.is_email_verified());
+    let invited_as =
+        invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
+    let membership = match request.settings.policy().evaluate(&request.assertion.claims, invited_as)
+    {
         AccessDecision::Allow(membership) => membership,
         AccessDecision::Revoke(reason) | AccessDecision::Deny(reason) => return Ok(Err(reason)),
     };
@@ -103,8 +117,16 @@ async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> 
     users::insert(tx, &user, users::NO_PASSWORD).await?;
     links::delete(tx, organisation, INVITATION, &user.email).await?;
     let author = Author::from_user(&user, request.network);
-    audit::record_user_action(tx, &author, "joined", &user, Diff::added(&Field::Role(role))).await?;
-    complete_sign_in(tx, request, &user, request.new_identity(&user), AccessDecision::Allow(membership)).await
+    audit::record_user_action(tx, &author, "joined", &user, Diff::added(&Field::Role(role)))
+        .await?;
+    complete_sign_in(
+        tx,
+        request,
+        &user,
+        request.new_identity(&user),
+        AccessDecision::Allow(membership),
+    )
+    .await
 }
 
 async fn link_and_complete(
@@ -126,7 +148,8 @@ async fn link_and_complete(
         AccessDecision::Revoke(_) => identity.role_source = RoleSource::Group,
         AccessDecision::Allow(_) => {}
     }
-    emails.push(link_identity(tx, &Author::from_user(user, request.network), user, &identity).await?);
+    emails
+        .push(link_identity(tx, &Author::from_user(user, request.network), user, &identity).await?);
     complete_sign_in(tx, request, user, identity, decision).await
 }
 
@@ -177,7 +200,11 @@ impl SsoSignIn<'_> {
     }
 
     fn is_email_verified(&self) -> bool {
-        self.assertion.claims.email.as_ref().is_some_and(|address| address.verification == EmailVerification::Verified)
+        self.assertion
+            .claims
+            .email
+            .as_ref()
+            .is_some_and(|address| address.verification == EmailVerification::Verified)
     }
 
     fn new_identity(&self, user: &User) -> Identity {

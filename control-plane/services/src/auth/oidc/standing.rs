@@ -48,11 +48,18 @@ pub(super) async fn apply_decision(
             let now = tx.now().await?;
             identity.role_source = source;
             identity.confirmed_at = Some(now);
-            identity.check_at = identity.sealed_refresh.as_ref().map(|_| now + SSO_REVALIDATION_INTERVAL);
+            identity.check_at =
+                identity.sealed_refresh.as_ref().map(|_| now + SSO_REVALIDATION_INTERVAL);
 
             if access::resume(tx, user).await? {
-                audit::record_user_action(tx, &author, "restored the access of", user, Diff::default())
-                    .await?;
+                audit::record_user_action(
+                    tx,
+                    &author,
+                    "restored the access of",
+                    user,
+                    Diff::default(),
+                )
+                .await?;
             }
             if role != user.role {
                 access::change_role(tx, user, role).await?;
@@ -63,7 +70,8 @@ pub(super) async fn apply_decision(
             identity.clear_refresh_token();
             if access::revoke(tx, user).await? {
                 let changes = Diff::added(&Field::Reason(&reason.to_string()));
-                audit::record_user_action(tx, &author, "ended the access of", user, changes).await?;
+                audit::record_user_action(tx, &author, "ended the access of", user, changes)
+                    .await?;
             }
         }
         AccessDecision::Deny(_) => return Ok(()),
@@ -84,18 +92,24 @@ pub(super) async fn suspend_user(
     // demoted.
     let is_owner = user.role == Role::Owner;
     if is_owner {
-identity.check_at = Some(tx.now().await? + SSO_REVALIDATION_INTERVAL);
-} else {
-identity.clear_refresh_token()
-}
+        identity.check_at = Some(tx.now().await? + SSO_REVALIDATION_INTERVAL);
+    } else {
+        identity.clear_refresh_token()
+    }
     identities::upsert(tx, &identity).await?;
     if is_owner || !access::suspend(tx, user).await? {
         return Ok(None);
     }
 
     let changes = Diff::added(&Field::Reason("the sign-in provider refused the refresh token"));
-    audit::record_user_action(tx, &Author::sso_provider(user.organisation), "suspended", user, changes)
-        .await?;
+    audit::record_user_action(
+        tx,
+        &Author::sso_provider(user.organisation),
+        "suspended",
+        user,
+        changes,
+    )
+    .await?;
     Ok(Some(AccountEmail {
         to: user.email.clone(),
         subject: "Sign in to HyperVerge again",

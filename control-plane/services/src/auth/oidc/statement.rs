@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::telemetry::error_chain;
-use hyperverge_control_core::people::{Claims, GroupsClaim, EmailVerification};
+use hyperverge_control_core::people::{Claims, EmailVerification, GroupsClaim};
 use hyperverge_logging::warn;
 use openidconnect::core::{CoreIdToken, CoreTokenResponse};
 use openidconnect::{
@@ -71,13 +71,20 @@ impl Provider {
         let mut sources = Vec::from_iter(id_token);
 
         let Claims { email: address, groups, .. } = Claims::parse(&sources, groups_claim, false);
-        let has_address =
-            address.is_some_and(|email| matches!(email.verification, EmailVerification::Verified | EmailVerification::Unverified));
+        let has_address = address.is_some_and(|email| {
+            matches!(
+                email.verification,
+                EmailVerification::Verified | EmailVerification::Unverified
+            )
+        });
         let has_groups = self.settings.groups.is_empty() || groups != GroupsClaim::Unavailable;
         if !(has_address && has_groups)
             && let Some(url) = self.client.user_info_url()
         {
-            match self.fetch_user_info(url.as_str(), response.access_token().secret(), subject).await {
+            match self
+                .fetch_user_info(url.as_str(), response.access_token().secret(), subject)
+                .await
+            {
                 Ok(info) => sources.push(info),
                 Err(error) => {
                     warn!(error = error.to_string(), "UserInfo of the sign-in provider failed");
@@ -107,11 +114,7 @@ impl Provider {
 
         let info: Value =
             serde_json::from_slice(response.body()).map_err(|_| OidcError::UserInfoNotJson)?;
-        if info["sub"] == subject {
-Ok(info)
-} else {
-Err(OidcError::UserInfoSubjectMismatch)
-}
+        if info["sub"] == subject { Ok(info) } else { Err(OidcError::UserInfoSubjectMismatch) }
     }
 
     /// Redeems a refresh token. Returns `None` if the provider rejects the user.
@@ -126,7 +129,9 @@ Err(OidcError::UserInfoSubjectMismatch)
             Err(RequestTokenError::ServerResponse(error))
                 if USER_REJECTION_CODES.contains(&error.error().as_ref())
                     || error.error_description().is_some_and(|description| {
-                        ZITADEL_REJECTION_PREFIXES.iter().any(|prefix| description.starts_with(prefix))
+                        ZITADEL_REJECTION_PREFIXES
+                            .iter()
+                            .any(|prefix| description.starts_with(prefix))
                     }) =>
             {
                 Ok(None)
@@ -142,7 +147,8 @@ Err(OidcError::UserInfoSubjectMismatch)
         subject: &str,
     ) -> Result<Claims, OidcError> {
         let any_nonce = |_: Option<&Nonce>| Ok(());
-        let verified = response.id_token().map(|token| self.verify_id_token(token, any_nonce)).transpose()?;
+        let verified =
+            response.id_token().map(|token| self.verify_id_token(token, any_nonce)).transpose()?;
         if verified.as_ref().is_some_and(|(token_subject, _)| token_subject != subject) {
             return Err(OidcError::IdTokenSubjectMismatch);
         }
@@ -155,7 +161,8 @@ Err(OidcError::UserInfoSubjectMismatch)
 /// Without `offline_access`, Keycloak issues 30-minute tokens, whose expiry would be mistaken for
 /// the user having been removed.
 pub(super) fn is_long_lived(refresh_token: &str) -> bool {
-    let expires_at = unverified_claims(refresh_token)["exp"].as_i64().filter(|seconds| *seconds > 0);
+    let expires_at =
+        unverified_claims(refresh_token)["exp"].as_i64().filter(|seconds| *seconds > 0);
     expires_at.is_none_or(|seconds| {
         seconds.saturating_mul(1_000) > (clock::wall() + SSO_CONFIRMATION_TTL).as_millis()
     })

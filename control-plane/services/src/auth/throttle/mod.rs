@@ -21,7 +21,7 @@ use crate::limits;
 use delay::Backoff;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::client_address::Network;
-use hyperverge_control_core::rate_limit::{TokenBuckets, Rate};
+use hyperverge_control_core::rate_limit::{Rate, TokenBuckets};
 use std::collections::HashMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};

@@ -10,13 +10,13 @@ use std::io;
 use url::Url;
 
 impl Connector {
-    pub(super) async fn connect_to_proxy(&self, proxy: &Proxy) -> Result<Box<dyn Stream>, ConnectError> {
+    pub(super) async fn connect_to_proxy(
+        &self,
+        proxy: &Proxy,
+    ) -> Result<Box<dyn Stream>, ConnectError> {
         let proxy_error = |error| ConnectError::Proxy(format!("cannot be reached: {error}"));
-        let tcp = self
-            .for_operator()
-            .connect_tcp(&proxy.url, proxy.port)
-            .await
-            .map_err(proxy_error)?;
+        let tcp =
+            self.for_operator().connect_tcp(&proxy.url, proxy.port).await.map_err(proxy_error)?;
         if proxy.scheme != ProxyScheme::Https {
             return Ok(Box::new(tcp));
         }

@@ -1,7 +1,9 @@
 //! Renders notification, subscriber and account emails as HTML.
 
 use crate::theme::mail::{HtmlEmail, Tone, buttons, details_table, list};
-use hyperverge_control_core::notification::{OutgoingMessage, Urgency, message_links, display_urgency};
+use hyperverge_control_core::notification::{
+    OutgoingMessage, Urgency, display_urgency, message_links,
+};
 use hyperverge_control_core::status_page::markdown;
 use maud::{Markup, PreEscaped, html};
 

@@ -59,17 +59,24 @@ pub(super) fn base_builder(
         .header(AutoSubmitted))
 }
 
-pub(super) fn build_email(outgoing: &OutgoingMessage, from: &Mailbox) -> Result<Message, BuildEmailError> {
-    let mut builder = base_builder((outgoing.id, &outgoing.recipient, &outgoing.message.headline), from)?;
+pub(super) fn build_email(
+    outgoing: &OutgoingMessage,
+    from: &Mailbox,
+) -> Result<Message, BuildEmailError> {
+    let mut builder =
+        base_builder((outgoing.id, &outgoing.recipient, &outgoing.message.headline), from)?;
     if let Some(opening) = outgoing.opening_id.filter(|opening| *opening != outgoing.id) {
         let opening = message_id(opening, from);
         builder = builder.in_reply_to(opening.clone()).references(opening);
     }
 
     let subscription = outgoing.subscription.as_ref();
-    if let Some(url) = subscription.and_then(|subscription| subscription.unsubscribe_url.as_deref()) {
-        let headers =
-            [("List-Unsubscribe", format!("<{url}>")), ("List-Unsubscribe-Post", ONE_CLICK_UNSUBSCRIBE.into())];
+    if let Some(url) = subscription.and_then(|subscription| subscription.unsubscribe_url.as_deref())
+    {
+        let headers = [
+            ("List-Unsubscribe", format!("<{url}>")),
+            ("List-Unsubscribe-Post", ONE_CLICK_UNSUBSCRIBE.into()),
+        ];
         for (name, value) in headers {
             let name = HeaderName::new_from_ascii_str(name);
             builder = builder.raw_header(HeaderValue::new(name, value));
@@ -133,7 +140,8 @@ mod tests {
 
     fn format_email(headline: &str) -> String {
         let from = "HyperVerge <hv@example.org>".parse().unwrap();
-        String::from_utf8(build_email(&sample_outgoing(headline), &from).unwrap().formatted()).unwrap()
+        String::from_utf8(build_email(&sample_outgoing(headline), &from).unwrap().formatted())
+            .unwrap()
     }
 
     #[test]
@@ -156,7 +164,10 @@ mod tests {
     fn headline_cannot_inject_headers() {
         let email = format_email("x\r\nBcc: everybody@example.com\r\n\r\nbody");
         let headers = email.split("\r\n\r\n").next().unwrap();
-        assert!(!headers.lines().any(|line| line.to_ascii_lowercase().starts_with("bcc:")), "{headers}");
+        assert!(
+            !headers.lines().any(|line| line.to_ascii_lowercase().starts_with("bcc:")),
+            "{headers}"
+        );
     }
 
     #[test]

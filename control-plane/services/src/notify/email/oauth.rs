@@ -41,11 +41,16 @@ impl OauthTokenCache {
     /// Returns a valid access token, fetching a new token if necessary.
     pub(super) async fn get_or_refresh(&self, connector: &Connector) -> Result<String, String> {
         let mut cached = self.cached.lock().await;
-        if let Some((token, _)) = cached.as_ref().filter(|(_, expires_at)| *expires_at > clock::monotonic()) {
+        if let Some((token, _)) =
+            cached.as_ref().filter(|(_, expires_at)| *expires_at > clock::monotonic())
+        {
             return Ok(token.expose().to_owned());
         }
         let (token, lifetime) = self.fetch_token(connector).await?;
-        *cached = Some((Secret::new(token.clone()), clock::monotonic() + (lifetime / 2).min(MAX_CACHE_TTL)));
+        *cached = Some((
+            Secret::new(token.clone()),
+            clock::monotonic() + (lifetime / 2).min(MAX_CACHE_TTL),
+        ));
         Ok(token)
     }
 
@@ -75,8 +80,9 @@ impl OauthTokenCache {
             return Err(to_single_line(&redacted, MAX_DELIVERY_ERROR_CHARS));
         };
 
-        let seconds =
-            body.expires_in.and_then(|value| value.as_u64().or_else(|| value.as_str()?.parse().ok()));
+        let seconds = body
+            .expires_in
+            .and_then(|value| value.as_u64().or_else(|| value.as_str()?.parse().ok()));
         Ok((token, seconds.map_or(MAX_CACHE_TTL, Duration::from_secs)))
     }
 

@@ -118,15 +118,17 @@ async fn start_transaction(
         SmtpTlsMode::Implicit => Box::new(connector.start_tls(server.host(), tcp).await?),
         SmtpTlsMode::Disabled | SmtpTlsMode::Opportunistic | SmtpTlsMode::StartTls => Box::new(tcp),
     };
-    let stream = Box::new(ReadLimitedStream { inner: stream, remaining: MAX_RECEIVER_RESPONSE_BYTES });
+    let stream =
+        Box::new(ReadLimitedStream { inner: stream, remaining: MAX_RECEIVER_RESPONSE_BYTES });
     let connecting = AsyncSmtpConnection::connect_with_transport(stream, &client_id);
     let mut connection = run_step("hello", GREETING_TIMEOUT, connecting).await?;
 
-    let use_starttls =
-        server.tls == SmtpTlsMode::StartTls || (server.tls == SmtpTlsMode::Opportunistic && connection.can_starttls());
+    let use_starttls = server.tls == SmtpTlsMode::StartTls
+        || (server.tls == SmtpTlsMode::Opportunistic && connection.can_starttls());
     if use_starttls {
         let tls = tls_parameters(server.host(), connector.roots()).map_err(step_error("TLS"))?;
-        let upgraded = run_step("STARTTLS", COMMAND_TIMEOUT, connection.starttls(tls, &client_id)).await;
+        let upgraded =
+            run_step("STARTTLS", COMMAND_TIMEOUT, connection.starttls(tls, &client_id)).await;
         upgraded.map_err(|error| match &error {
             SessionError::Smtp { source, .. } if is_untrusted(source) => {
                 ConnectError::Untrusted(server.host().to_owned()).into()
@@ -201,13 +203,16 @@ fn tls_parameters(
 /// 365 send for daily quotas, which reset automatically.
 fn is_permanent_failure(error: &lettre::transport::smtp::Error) -> bool {
     let text = error.to_string();
-    error.is_permanent() && !["5.4.5", "SubmissionQuotaExceeded"].iter().any(|marker| text.contains(marker))
+    error.is_permanent()
+        && !["5.4.5", "SubmissionQuotaExceeded"].iter().any(|marker| text.contains(marker))
 }
 
 fn classify_setup_error(error: &SessionError) -> AttemptResult {
     let reason = to_single_line(&error.to_string(), MAX_DELIVERY_ERROR_CHARS);
     match error {
-        SessionError::Smtp { source, .. } if is_permanent_failure(source) => AttemptResult::Rejected { error: reason },
+        SessionError::Smtp { source, .. } if is_permanent_failure(source) => {
+            AttemptResult::Rejected { error: reason }
+        }
         SessionError::Smtp { .. } | SessionError::Connect(_) | SessionError::Timeout { .. } => {
             AttemptResult::Failed { error: reason, retry_after: None }
         }

@@ -3,15 +3,16 @@
 //! Attempts run independently of each other. [`DeliveryLimits`] prevents a page with unresponsive
 //! subscribers from starving other pages, and failing subscribers have a separate queue.
 
-use super::{deliver, visitor_senders, compose_message};
+use super::{compose_message, deliver, visitor_senders};
 use crate::limits::{
-    SUBSCRIBER_SEND_TIMEOUT, SUBSCRIBER_POLL_INTERVAL, SUBSCRIBER_EMAIL_CONCURRENCY, SUBSCRIBER_RETRY_CONCURRENCY, SUBSCRIBER_WEBHOOK_CONCURRENCY,
+    SUBSCRIBER_EMAIL_CONCURRENCY, SUBSCRIBER_POLL_INTERVAL, SUBSCRIBER_RETRY_CONCURRENCY,
+    SUBSCRIBER_SEND_TIMEOUT, SUBSCRIBER_WEBHOOK_CONCURRENCY,
 };
 use crate::notify::attempt::error_chain;
 use crate::notify::sender::{NotifyError, Senders};
 use crate::shared::Shared;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_core::status_page::{PageKey, DeliveryLimits, SubscriberKind};
+use hyperverge_control_core::status_page::{DeliveryLimits, PageKey, SubscriberKind};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::status_subscribers::{self, Queue};
 use hyperverge_control_store::{StoreError, bulk_mails};
@@ -32,11 +33,12 @@ enum DispatchError {
 
 /// Delivers updates to subscribers until `stop` is cancelled.
 pub(in crate::notify) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let queues = Queue::ALL.into_iter().zip(&shared.wake.subscriber_queues).map(|(queue, wakeup)| {
-        let attempts = JoinSet::new();
-        let running = Vec::new();
-        Dispatcher { shared: &shared, queue, senders: None, attempts, running }.run(wakeup)
-    });
+    let queues =
+        Queue::ALL.into_iter().zip(&shared.wake.subscriber_queues).map(|(queue, wakeup)| {
+            let attempts = JoinSet::new();
+            let running = Vec::new();
+            Dispatcher { shared: &shared, queue, senders: None, attempts, running }.run(wakeup)
+        });
     stop.run_until_cancelled(futures_util::future::join_all(queues)).await;
 }
 
@@ -74,7 +76,9 @@ impl Dispatcher<'_> {
         drop(tx);
 
         for page in pages {
-            let capacity = self.concurrency_limits().available_slots(page, self.running.iter().map(|(_, page)| *page));
+            let capacity = self
+                .concurrency_limits()
+                .available_slots(page, self.running.iter().map(|(_, page)| *page));
             if capacity > 0 {
                 self.dispatch_page(page, capacity).await?;
             }
@@ -102,7 +106,9 @@ impl Dispatcher<'_> {
         }
 
         let mut messages = Vec::new();
-        for queued in status_subscribers::claim(&mut tx, &shared.keys, queue_key, lease, limit).await? {
+        for queued in
+            status_subscribers::claim(&mut tx, &shared.keys, queue_key, lease, limit).await?
+        {
             match compose_message(shared, &mut tx, &queued).await? {
                 Some(message) => messages.push((queued, message)),
                 None => {

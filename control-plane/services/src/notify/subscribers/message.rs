@@ -1,6 +1,6 @@
 //! Composes messages for status page subscribers, as email or as webhook JSON.
 
-use super::ticket::{UnsubscribeTicket, PendingSubscription};
+use super::ticket::{PendingSubscription, UnsubscribeTicket};
 use crate::notify::config::DecryptedChannel;
 use crate::notify::http;
 use crate::notify::sender::{SendProgress, Senders};
@@ -8,8 +8,8 @@ use crate::shared::Shared;
 use crate::status::update_for_programs;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{
-    AttemptResult, ChannelConfig, Content, HttpRequest, Link, Message, OutgoingMessage, Subscription,
-    WebhookConfig,
+    AttemptResult, ChannelConfig, Content, HttpRequest, Link, Message, OutgoingMessage,
+    Subscription, WebhookConfig,
 };
 use hyperverge_control_core::status_page::{
     Post, StatusPage, SubscriberKind, build_post_email, find_update,
@@ -41,8 +41,10 @@ impl SubscriberMessage {
         let page = &shared.settings().server.effective_page(page);
         let public_url = &shared.settings().server.public_url;
         let subscriber = &queued.subscriber;
-        let ticket =
-            UnsubscribeTicket { organisation: subscriber.organisation_id, subscriber: subscriber.id };
+        let ticket = UnsubscribeTicket {
+            organisation: subscriber.organisation_id,
+            subscriber: subscriber.id,
+        };
         let url = page.url(public_url);
         let unsubscribe_url = format!("{url}/unsubscribe/{}", ticket.encrypt(&shared.keys));
 

@@ -9,7 +9,7 @@ mod message;
 mod ticket;
 
 pub(super) use dispatch::run;
-pub use ticket::{UnsubscribeTicket, PendingSubscription};
+pub use ticket::{PendingSubscription, UnsubscribeTicket};
 
 use super::attempt::{error_chain, to_single_line};
 use super::sender::{NotifyError, Senders};
@@ -36,7 +36,9 @@ pub async fn send_confirmation_request(
     pending: &PendingSubscription,
 ) -> Result<(), SubscribeError> {
     let senders = visitor_senders(shared)?;
-    if kind == SubscriberKind::Email && !try_spend_email_budget(shared).await.map_err(SubscribeError::Store)? {
+    if kind == SubscriberKind::Email
+        && !try_spend_email_budget(shared).await.map_err(SubscribeError::Store)?
+    {
         return Err(SubscribeError::RateLimited);
     }
 
@@ -97,7 +99,11 @@ async fn compose_message(
     Ok(Some(SubscriberMessage::for_update(shared, &page.page, (&post.post, post_json), queued)))
 }
 
-async fn record_result(shared: &Shared, queued: &QueuedUpdate, result: AttemptResult) -> Result<(), StoreError> {
+async fn record_result(
+    shared: &Shared,
+    queued: &QueuedUpdate,
+    result: AttemptResult,
+) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
     let subscriber = &queued.subscriber;
@@ -108,7 +114,9 @@ async fn record_result(shared: &Shared, queued: &QueuedUpdate, result: AttemptRe
 
     match plan_after_attempt(queued.attempts, false, result, now, &mut clock::rng()).next {
         NextStep::Delivered => status_subscribers::finish_attempt(&mut tx, queued, None).await?,
-        NextStep::RetryAt(retry_at) => status_subscribers::finish_attempt(&mut tx, queued, Some(retry_at)).await?,
+        NextStep::RetryAt(retry_at) => {
+            status_subscribers::finish_attempt(&mut tx, queued, Some(retry_at)).await?
+        }
         NextStep::DeadLetter => {
             warn!(subscriber = %subscriber.id, reason, "a subscriber of a status page is not notified");
             status_subscribers::finish_attempt(&mut tx, queued, None).await?;

@@ -19,7 +19,7 @@ pub struct PendingSubscription {
     pub address: String,
     /// When the confirmation link expires.
     #[serde(rename = "until")]
-pub expires_at: Timestamp,
+    pub expires_at: Timestamp,
 }
 
 /// Identifies the subscription that an unsubscribe link cancels.
@@ -72,18 +72,26 @@ mod tests {
             address: "a@b.example".into(),
             expires_at: Timestamp::from_millis(7),
         };
-        let unsubscribe =
-            UnsubscribeTicket { organisation: OrganisationId::nil(), subscriber: SubscriberId::max() };
+        let unsubscribe = UnsubscribeTicket {
+            organisation: OrganisationId::nil(),
+            subscriber: SubscriberId::max(),
+        };
         let confirm_token = pending.encrypt(&keys);
         let unsubscribe_token = unsubscribe.encrypt(&keys);
         assert_eq!(PendingSubscription::decrypt(&keys, &confirm_token), Some(pending));
         assert_eq!(UnsubscribeTicket::decrypt(&keys, &unsubscribe_token), Some(unsubscribe));
         assert_eq!(
-            (PendingSubscription::decrypt(&keys, &unsubscribe_token), UnsubscribeTicket::decrypt(&keys, &confirm_token)),
+            (
+                PendingSubscription::decrypt(&keys, &unsubscribe_token),
+                UnsubscribeTicket::decrypt(&keys, &confirm_token)
+            ),
             (None, None)
         );
         assert_eq!(
-            UnsubscribeTicket::decrypt(&Keys::generate(&mut hyperverge_control_base::clock::rng()), &unsubscribe_token),
+            UnsubscribeTicket::decrypt(
+                &Keys::generate(&mut hyperverge_control_base::clock::rng()),
+                &unsubscribe_token
+            ),
             None
         );
     }

@@ -61,10 +61,11 @@ pub(super) fn status_strip(days: &[TimeSpent]) -> Markup {
         TimeSpent { up, .. } if up.is_positive() => "up",
         _ => "none",
     };
-    let runs = days.chunk_by(|previous, next| class(previous) == class(next)).scan(0, |end, run| {
-        *end += run.len();
-        Some((class(&run[0]), *end - run.len(), run.len()))
-    });
+    let runs =
+        days.chunk_by(|previous, next| class(previous) == class(next)).scan(0, |end, run| {
+            *end += run.len();
+            Some((class(&run[0]), *end - run.len(), run.len()))
+        });
 
     html! {
         svg class="strip" viewBox={ "0 0 " (days.len()) " 1" } preserveAspectRatio="none" aria-hidden="true" {

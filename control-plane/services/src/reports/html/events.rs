@@ -35,8 +35,9 @@ pub(super) fn render_outages(report: &Report, calendar: &Calendar) -> Markup {
 
 pub(super) fn render_corrections(report: &Report, calendar: &Calendar) -> Markup {
     render_table("Corrections", &["Reason", "Change", "Start", "End"], &report.corrections, |row| {
-        let titles =
-            Vec::from_iter(row.places.iter().take(MAX_LISTED_MONITORS).map(|index| monitor_title(report, *index)));
+        let titles = Vec::from_iter(
+            row.places.iter().take(MAX_LISTED_MONITORS).map(|index| monitor_title(report, *index)),
+        );
         let omitted_count = row.places.len() - titles.len();
         html! {
             th scope="row" { (row.span.reason) small { (titles.join(", ")) @if omitted_count > 0 { " and " (omitted_count) " more" } } }

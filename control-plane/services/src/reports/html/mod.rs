@@ -5,7 +5,7 @@ mod events;
 mod tables;
 
 use super::model::Report;
-use super::text::{format_time_spent, format_duration, format_latency, format_percent};
+use super::text::{format_duration, format_latency, format_percent, format_time_spent};
 use crate::theme::inline_css_vars;
 use hyperverge_control_core::calendar::Calendar;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -93,7 +93,12 @@ fn corrected_percent(ratio: Option<f64>, measured: Option<f64>) -> Markup {
 }
 
 /// Renders a titled table, or nothing if `rows` is empty.
-fn render_table<T>(title: &str, headings: &[&str], rows: &[T], render_cells: impl Fn(&T) -> Markup) -> Markup {
+fn render_table<T>(
+    title: &str,
+    headings: &[&str],
+    rows: &[T],
+    render_cells: impl Fn(&T) -> Markup,
+) -> Markup {
     html! {
         @if !rows.is_empty() {
             section {

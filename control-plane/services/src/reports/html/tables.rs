@@ -3,7 +3,10 @@
 use super::{charts, corrected_percent, render_table};
 use crate::reports::figures::{ReportChecks, ReportStats};
 use crate::reports::model::Report;
-use crate::reports::text::{NO_VALUE, format_time_spent, format_coverage, format_duration, format_latency, format_percent, format_target};
+use crate::reports::text::{
+    NO_VALUE, format_coverage, format_duration, format_latency, format_percent, format_target,
+    format_time_spent,
+};
 use maud::{Markup, html};
 
 const STATS_HEADINGS: [&str; 10] = [
@@ -48,20 +51,25 @@ pub(super) fn render_objectives(report: &Report) -> Markup {
 }
 
 pub(super) fn render_monitors(report: &Report) -> Markup {
-    render_table("Services", &[&["Service"], &STATS_HEADINGS[..]].concat(), &report.monitors, |row| {
-        html! {
-            th scope="row" {
-                (row.title.as_ref().unwrap_or(&row.name))
-                @if row.deleted_at.is_some() { span class="quiet" { " (deleted)" } }
-                small {
-                    @if row.title.is_some() { (row.name) " " }
-                    @if let Some(target) = &row.target { (target) }
+    render_table(
+        "Services",
+        &[&["Service"], &STATS_HEADINGS[..]].concat(),
+        &report.monitors,
+        |row| {
+            html! {
+                th scope="row" {
+                    (row.title.as_ref().unwrap_or(&row.name))
+                    @if row.deleted_at.is_some() { span class="quiet" { " (deleted)" } }
+                    small {
+                        @if row.title.is_some() { (row.name) " " }
+                        @if let Some(target) = &row.target { (target) }
+                    }
+                    (charts::status_strip(&row.day_times))
                 }
-                (charts::status_strip(&row.day_times))
+                (stats_cells(&row.figures))
             }
-            (stats_cells(&row.figures))
-        }
-    })
+        },
+    )
 }
 
 pub(super) fn render_labels(report: &Report) -> Markup {
@@ -75,7 +83,8 @@ pub(super) fn render_labels(report: &Report) -> Markup {
 }
 
 pub(super) fn render_regions(report: &Report) -> Markup {
-    let headings = ["Checked from", "Good checks", "Checks", "Failed", "p50", "p95", "p99", "Compared"];
+    let headings =
+        ["Checked from", "Good checks", "Checks", "Failed", "p50", "p95", "p99", "Compared"];
     let slowest = report.regions.iter().filter_map(|row| row.checks.p99_ms).fold(0.001, f64::max);
     render_table("Regions", &headings, &report.regions, |row| {
         let counts = &row.checks.counts;

@@ -1,6 +1,8 @@
 //! Tests guarantees common to all channels: ordering, crash recovery, shutdown and isolation.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, wait_for, escalated_notice};
+use crate::support::fixture::{
+    Fixture, TEST_TIMINGS, escalated_notice, opened_notice, resolved_notice, wait_for,
+};
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::routing::post;
@@ -11,7 +13,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::DeliveryTimings;
 use hyperverge_control_store::{deliveries, params};
 use hyperverge_test_servers::back_ends::on_both_databases;
-use hyperverge_test_servers::receiver::{MockResponse, MockReceiver, spawn_silent_server};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse, spawn_silent_server};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -40,7 +42,11 @@ async fn hung_channel_does_not_delay_other_channels() {
         fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     }
 
-    assert_eq!(hung.received().len(), MAX_CONCURRENT_ATTEMPTS, "and the hung one has its few places");
+    assert_eq!(
+        hung.received().len(),
+        MAX_CONCURRENT_ATTEMPTS,
+        "and the hung one has its few places"
+    );
     for id in stuck {
         assert_eq!(fixture.delivery(id).await.last_error, None, "before any of its attempts ended");
     }
@@ -87,9 +93,13 @@ async fn extend_leases_only_affects_leases_expiring_during_pause() {
             (Timestamp::UNIX_EPOCH, None, expires_at + TimeDelta::from_millis(9)),
         ] {
             let mut tx = fixture.shared.store.begin().await.unwrap();
-            deliveries::extend_leases(&mut tx, from..expires_at + TimeDelta::from_millis(9), holder)
-                .await
-                .unwrap();
+            deliveries::extend_leases(
+                &mut tx,
+                from..expires_at + TimeDelta::from_millis(9),
+                holder,
+            )
+            .await
+            .unwrap();
             tx.commit().await.unwrap();
             assert_eq!(fixture.lease_expiry(id).await, Some(expected));
         }
@@ -137,7 +147,8 @@ async fn shutdown_marks_sent_deliveries_unknown_and_releases_unsent() {
     let receiver = MockReceiver::start([MockResponse::Hang]).await;
     let (silent_port, peer) = spawn_silent_server().await;
     let (sending_channel, _) = fixture.add_webhook(&receiver.url()).await;
-    let (connecting_channel, _) = fixture.add_webhook(&format!("https://127.0.0.1:{silent_port}/")).await;
+    let (connecting_channel, _) =
+        fixture.add_webhook(&format!("https://127.0.0.1:{silent_port}/")).await;
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let sent = fixture.enqueue_one(sending_channel, &opened_notice(clock::new_id())).await;
     let unsent = fixture.enqueue_one(connecting_channel, &opened_notice(clock::new_id())).await;
@@ -164,7 +175,10 @@ async fn shutdown_records_response_within_grace_period() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
-    let notifier = fixture.spawn_notifier(DeliveryTimings { shutdown_grace: Duration::from_secs(20), ..TEST_TIMINGS });
+    let notifier = fixture.spawn_notifier(DeliveryTimings {
+        shutdown_grace: Duration::from_secs(20),
+        ..TEST_TIMINGS
+    });
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     fixture.wait_until(id, |delivery| delivery.attempts == 1).await;
     notifier.stop().await;
@@ -215,7 +229,8 @@ async fn replayed_dead_letter_includes_delay_and_current_state() {
     let receiver = MockReceiver::start([MockResponse::status(410)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let incident = clock::new_id();
-    const INSERT_INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
+    const INSERT_INCIDENT: &str =
+        "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
             subject_name, state, verdict, scope, severity, summary, regions, started_at, opened_at,
             resolved_at, last_event, paged)
         VALUES ($1, $2, 'monitor', '1', 'checkout-api', 'resolved', 'up', 'global', 'critical',
@@ -253,7 +268,8 @@ async fn corrupt_delivery_does_not_block_other_channels() {
     let (healthy, _) = fixture.add_webhook(&receiver.url()).await;
     let corrupt_delivery = fixture.enqueue_one(broken, &opened_notice(clock::new_id())).await;
     let mut tx = fixture.shared.store.begin().await.unwrap();
-    const CORRUPT_DELIVERY: &str = "UPDATE deliveries SET kind = 'shouted', notice = '{}' WHERE id = $1";
+    const CORRUPT_DELIVERY: &str =
+        "UPDATE deliveries SET kind = 'shouted', notice = '{}' WHERE id = $1";
     tx.execute(CORRUPT_DELIVERY, params![corrupt_delivery]).await.unwrap();
     tx.commit().await.unwrap();
 

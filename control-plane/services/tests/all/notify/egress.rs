@@ -1,11 +1,11 @@
 //! Tests proxies, authentication and provider-specific request formats.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, deliver, opened_notice, resolved_notice};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, deliver, opened_notice, resolved_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Secret;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Notice};
-use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -52,7 +52,11 @@ async fn proxy_rejection_is_reported_and_egress_rules_still_apply() {
     {
         let (hook, _) = fixture.add_webhook(&format!("https://{host}:8443/hook")).await;
         let id = fixture.enqueue_one(hook, &opened_notice(clock::new_id())).await;
-        let last_error = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await.last_error.unwrap();
+        let last_error = fixture
+            .wait_until(id, |delivery| delivery.last_error.is_some())
+            .await
+            .last_error
+            .unwrap();
         assert!(last_error.contains(expected), "{last_error}");
     }
     assert_eq!(proxy.count(|request| request.request_line != "CONNECT 127.0.0.2:8443 HTTP/1.1"), 0);
@@ -67,8 +71,12 @@ async fn twilio_calls_on_outage_and_sends_sms_on_recovery() {
     let phone = create_channel(&fixture, ChannelKind::Twilio, config).await;
     let incident = clock::new_id();
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    deliver(&fixture, phone, &Notice { summary: "a <Dial>1</Dial> & b".into(), ..opened_notice(incident) })
-        .await;
+    deliver(
+        &fixture,
+        phone,
+        &Notice { summary: "a <Dial>1</Dial> & b".into(), ..opened_notice(incident) },
+    )
+    .await;
     deliver(&fixture, phone, &resolved_notice(incident)).await;
 
     let [call, sms] = twilio.received().try_into().unwrap();
@@ -87,7 +95,8 @@ async fn discord_forum_uses_one_thread_per_incident() {
     let discord = MockReceiver::start([MockResponse::Text(200, r#"{"id":"77"}"#)]).await;
     let fixture = Fixture::new().await;
     let url = format!("http://127.0.0.1:{}/api/webhooks/1/a", discord.port);
-    let forum = create_channel(&fixture, ChannelKind::Discord, json!({ "url": url, "forum": true })).await;
+    let forum =
+        create_channel(&fixture, ChannelKind::Discord, json!({ "url": url, "forum": true })).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
     deliver(&fixture, forum, &opened_notice(incident)).await;

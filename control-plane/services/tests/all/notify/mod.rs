@@ -2,9 +2,9 @@
 //! in `tests/system/`.
 
 mod dispatch;
-mod stress;
+mod egress;
 mod providers;
 mod receipts;
 mod slack_webhook;
-mod egress;
+mod stress;
 mod webhook;

@@ -1,15 +1,15 @@
 //! Tests chat, push and paging channels against mock receivers that imitate each provider.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, opened_notice};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, notice, opened_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
 };
-use hyperverge_control_core::recovery::{ResolutionOutcome, StoredResolution, ClosureReason};
+use hyperverge_control_core::recovery::{ClosureReason, ResolutionOutcome, StoredResolution};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::send_test;
-use hyperverge_test_servers::receiver::{MockResponse, ReceivedRequest, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse, ReceivedRequest};
 use serde_json::{Value, json};
 
 const HEADLINE: &str = "[DOWN] checkout-api: connection refused, 3 of 3 regions";
@@ -28,7 +28,11 @@ pub(crate) struct Provider {
 }
 
 pub(crate) fn providers() -> Vec<Provider> {
-    chat_providers().into_iter().chain(additional_chat_providers()).chain(alerting_providers()).collect()
+    chat_providers()
+        .into_iter()
+        .chain(additional_chat_providers())
+        .chain(alerting_providers())
+        .collect()
 }
 
 fn chat_providers() -> [Provider; 5] {
@@ -154,14 +158,18 @@ impl Provider {
 }
 
 fn string_at<'a>(message: &'a Value, pointer: &str) -> &'a str {
-    message.pointer(pointer).and_then(Value::as_str).unwrap_or_else(|| panic!("{pointer}: {message}"))
+    message
+        .pointer(pointer)
+        .and_then(Value::as_str)
+        .unwrap_or_else(|| panic!("{pointer}: {message}"))
 }
 
 fn assert_links_and_credentials(provider: &Provider, request: &ReceivedRequest) {
     let message = request.json();
     // Messages include login-free acknowledge links, unless the provider has its own
     // acknowledgement feature.
-    let native_ack_kinds = [ChannelKind::Pagerduty, ChannelKind::Opsgenie, ChannelKind::Alertmanager];
+    let native_ack_kinds =
+        [ChannelKind::Pagerduty, ChannelKind::Opsgenie, ChannelKind::Alertmanager];
     let has_links = message.to_string().contains("/acknowledge/");
     let is_custom = provider.kind == ChannelKind::Custom;
     assert_eq!(has_links, !native_ack_kinds.contains(&provider.kind) && !is_custom, "{message}");
@@ -230,15 +238,19 @@ async fn each_provider_receives_its_own_payload_format() {
             let mut notice = notice(incident, number, kind);
             // Resolving an incident without a recovery must also close the alert.
             if kind == NoticeKind::Resolved && provider.kind == ChannelKind::Pagerduty {
-                notice.end = Some(StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Deleted)).into());
+                notice.end = Some(
+                    StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Deleted))
+                        .into(),
+                );
             }
             let id = fixture.enqueue_one(channel, &notice).await;
             fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
             notifier.stop().await;
         }
 
-        let is_edit =
-            |request: &ReceivedRequest| request.request_line.starts_with("PATCH") || request.request_line.contains("update");
+        let is_edit = |request: &ReceivedRequest| {
+            request.request_line.starts_with("PATCH") || request.request_line.contains("update")
+        };
         let (edits, received): (Vec<_>, Vec<_>) =
             receiver.received().into_iter().partition(is_edit);
         assert_eq!(received.len(), 3, "{}", provider.kind);
@@ -264,7 +276,9 @@ async fn each_provider_receives_its_own_payload_format() {
                 assert!(received[2].request_line.ends_with(&path), "{}", received[2].request_line);
                 assert_eq!(message["alias"], format!("{incident}-{channel}"));
             }
-            _ => assert!(string_at(&last, provider.headline_pointer).contains("RESOLVED"), "{last}"),
+            _ => {
+                assert!(string_at(&last, provider.headline_pointer).contains("RESOLVED"), "{last}")
+            }
         }
         assert_follow_up_messages(&provider, incident, &received, &edits);
         assert_links_and_credentials(&provider, &received[0]);
@@ -274,7 +288,10 @@ async fn each_provider_receives_its_own_payload_format() {
         assert!(results[0].accepted, "{results:?}");
         let test_requests = &receiver.received()[received.len() + edits.len()..];
         let test_message = test_requests[0].json();
-        assert!(string_at(&test_message, provider.headline_pointer).contains("TEST"), "{test_message}");
+        assert!(
+            string_at(&test_message, provider.headline_pointer).contains("TEST"),
+            "{test_message}"
+        );
         // Test alerts are closed automatically, so that nobody has to close them by hand.
         let sends_close = [ChannelKind::Pagerduty, ChannelKind::Opsgenie].contains(&provider.kind);
         assert_eq!(test_requests.len(), if sends_close { 2 } else { 1 }, "{}", provider.kind);
@@ -370,7 +387,11 @@ async fn provider_errors_are_described_and_permanent_errors_disable_channel() {
         assert!(error.contains(expected_error), "{kind}: {error}");
         let state = if is_permanent { DeliveryState::Dead } else { DeliveryState::Pending };
         assert_eq!(delivery.state, state, "{kind} {status}");
-        assert_eq!(fixture.channel(channel).await.disabled_reason.is_some(), is_permanent, "{kind} {status}");
+        assert_eq!(
+            fixture.channel(channel).await.disabled_reason.is_some(),
+            is_permanent,
+            "{kind} {status}"
+        );
         if status == 429 {
             assert!(
                 delivery.next_at >= delivery.created_at + TimeDelta::from_secs(30),

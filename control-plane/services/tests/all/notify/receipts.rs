@@ -1,12 +1,14 @@
 //! Tests providers that accept a request even though the message is never delivered.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, escalated_notice};
+use crate::support::fixture::{
+    Fixture, TEST_TIMINGS, escalated_notice, opened_notice, resolved_notice,
+};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, DeliveryState, Notice};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{params, pipeline_health};
-use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
 use serde_json::{Value, json};
 
 async fn create_channel(
@@ -45,8 +47,10 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
         ),
         (&twilio, &[queued, (200, r#"{"status":"delivered","error_code":null}"#)], None),
     ] {
-        let receiver =
-            MockReceiver::start(responses.iter().map(|(status, body)| MockResponse::Text(*status, body))).await;
+        let receiver = MockReceiver::start(
+            responses.iter().map(|(status, body)| MockResponse::Text(*status, body)),
+        )
+        .await;
         let channel = create_channel(&fixture, *kind, config.clone(), &receiver).await;
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
 
@@ -107,14 +111,21 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
     let broken = MockReceiver::start(vec![MockResponse::status(500); 99]).await;
     let working = MockReceiver::start([]).await;
 
-    let id = fixture.enqueue_one(fixture.add_webhook(&broken.url()).await.0, &opened_notice(clock::new_id())).await;
+    let id = fixture
+        .enqueue_one(fixture.add_webhook(&broken.url()).await.0, &opened_notice(clock::new_id()))
+        .await;
     fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert_eq!(
-        [is_delivery_failing(TimeDelta::ZERO).await, is_delivery_failing(TimeDelta::from_secs(121)).await],
+        [
+            is_delivery_failing(TimeDelta::ZERO).await,
+            is_delivery_failing(TimeDelta::from_secs(121)).await
+        ],
         [false, true]
     );
 
-    let id = fixture.enqueue_one(fixture.add_webhook(&working.url()).await.0, &opened_notice(clock::new_id())).await;
+    let id = fixture
+        .enqueue_one(fixture.add_webhook(&working.url()).await.0, &opened_notice(clock::new_id()))
+        .await;
     fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert!(!is_delivery_failing(TimeDelta::from_secs(121)).await);
 }
@@ -123,7 +134,8 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
 async fn late_opening_does_not_reopen_resolved_alert() {
     let fixture = Fixture::new().await;
     let incident = clock::new_id();
-    const INSERT_INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
+    const INSERT_INCIDENT: &str =
+        "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
             subject_name, state, verdict, scope, severity, summary, regions, started_at, opened_at,
             resolved_at, last_event, paged)
         VALUES ($1, $2, 'monitor', '1', 'shop', 'resolved', 'down', 'global', 'critical',
@@ -137,7 +149,11 @@ async fn late_opening_does_not_reopen_resolved_alert() {
     ] {
         let receiver = MockReceiver::start([]).await;
         let channel = create_channel(&fixture, kind, config, &receiver).await;
-        sent.push((fixture.enqueue_one(channel, &opened_notice(incident)).await, receiver, resolve_marker));
+        sent.push((
+            fixture.enqueue_one(channel, &opened_notice(incident)).await,
+            receiver,
+            resolve_marker,
+        ));
     }
 
     let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -149,6 +165,10 @@ async fn late_opening_does_not_reopen_resolved_alert() {
     for (id, receiver, resolve_marker) in sent {
         fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
         let request = &receiver.received()[0];
-        assert!(request.request_line.contains(resolve_marker) || request.body.contains(resolve_marker), "{}", request.body);
+        assert!(
+            request.request_line.contains(resolve_marker) || request.body.contains(resolve_marker),
+            "{}",
+            request.body
+        );
     }
 }

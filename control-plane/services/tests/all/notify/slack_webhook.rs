@@ -1,11 +1,11 @@
 //! Tests the `slack_webhook` channel against a mock Slack server.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, opened_notice};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, notice, opened_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::send_test;
-use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
 use serde_json::{Value, json};
 
 const PATH: &str = "/services/T0123/B0456/abcdEFGH0123ijkl";

@@ -5,12 +5,12 @@
 //! `HYPERVERGE_TEST_INCIDENTS`.
 
 use crate::notify::providers::{Provider, providers};
-use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, wait_for};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, IncidentId};
 use hyperverge_control_core::notification::{ChannelKind, Notice, NoticeKind};
 use hyperverge_control_store::deliveries::{self, NewDelivery};
-use hyperverge_test_servers::receiver::{MockResponse, ReceivedRequest, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse, ReceivedRequest};
 use std::collections::BTreeMap;
 
 const KINDS: [NoticeKind; 3] = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
@@ -81,7 +81,8 @@ async fn all_channels_receive_events_once_and_in_order() {
     for provider in providers() {
         let Provider { response: (status, body), kind, .. } = provider;
         // Allow two requests per event, because a provider may also edit the original message.
-        let receiver = MockReceiver::start(vec![MockResponse::Text(status, body); incident_count * 6]).await;
+        let receiver =
+            MockReceiver::start(vec![MockResponse::Text(status, body); incident_count * 6]).await;
         channels.push(fixture.add_channel(provider.channel_config(receiver.port)).await);
         receivers.push((kind, receiver));
     }
@@ -93,8 +94,9 @@ async fn all_channels_receive_events_once_and_in_order() {
         // Wait for each event to be delivered, so that the opening and resolution aren't merged
         // into one message.
         for event in 0..KINDS.len() {
-            let notice =
-                |(index, id): (usize, &IncidentId)| marked_notice(*id, batch_index * 500 + index, event);
+            let notice = |(index, id): (usize, &IncidentId)| {
+                marked_notice(*id, batch_index * 500 + index, event)
+            };
             let notices: Vec<Notice> = batch.iter().enumerate().map(notice).collect();
             enqueue_all(&fixture, &channels, &notices).await;
             let expected = batch_index * 500 * KINDS.len() + batch.len() * (event + 1);
@@ -118,6 +120,8 @@ async fn all_channels_receive_events_once_and_in_order() {
 
     let deliveries = incident_count * KINDS.len() * receivers.len();
     let rate = deliveries as f64 / elapsed.as_secs_f64();
-    println!("{incident_count} incidents, {deliveries} notifications in {elapsed:.1?}: {rate:.0}/s");
+    println!(
+        "{incident_count} incidents, {deliveries} notifications in {elapsed:.1?}: {rate:.0}/s"
+    );
     assert!(receivers.iter().any(|(kind, _)| *kind == ChannelKind::Slack));
 }

@@ -1,18 +1,22 @@
 //! Tests the webhook channel against well-behaved and misbehaving receivers.
 
-use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, opened_notice};
+use crate::support::fixture::{Fixture, TEST_TIMINGS, notice, opened_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind, NoticeRegion};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::DeliveryTimings;
-use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
 use std::time::Duration;
 
 #[tokio::test]
 async fn failed_delivery_retries_with_same_id_until_accepted() {
     let fixture = Fixture::new().await;
-    let receiver =
-        MockReceiver::start([MockResponse::status(500), MockResponse::Disconnect, MockResponse::status(404)]).await;
+    let receiver = MockReceiver::start([
+        MockResponse::status(500),
+        MockResponse::Disconnect,
+        MockResponse::status(404),
+    ])
+    .await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -23,10 +27,18 @@ async fn failed_delivery_retries_with_same_id_until_accepted() {
     assert!(!failed.outcome_unknown, "it was answered");
 
     fixture.skip_retry_delays().await;
-    let second_attempt = fixture.wait_until(id, |delivery| delivery.attempts == 2 && delivery.next_at > Timestamp::UNIX_EPOCH).await;
+    let second_attempt = fixture
+        .wait_until(id, |delivery| {
+            delivery.attempts == 2 && delivery.next_at > Timestamp::UNIX_EPOCH
+        })
+        .await;
     assert!(second_attempt.outcome_unknown, "sent, and nobody said");
     fixture.skip_retry_delays().await;
-    let third_attempt = fixture.wait_until(id, |delivery| delivery.attempts == 3 && delivery.next_at > Timestamp::UNIX_EPOCH).await;
+    let third_attempt = fixture
+        .wait_until(id, |delivery| {
+            delivery.attempts == 3 && delivery.next_at > Timestamp::UNIX_EPOCH
+        })
+        .await;
     assert!(third_attempt.outcome_unknown, "the second attempt may still have arrived");
 
     fixture.skip_retry_delays().await;
@@ -71,7 +83,8 @@ async fn http_410_disables_channel_and_dead_letters_later_notices() {
     assert_eq!(disabled.as_deref(), Some("answered 410 Gone"));
 
     let later = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let dead_letter = fixture.wait_until(later, |delivery| delivery.state == DeliveryState::Dead).await;
+    let dead_letter =
+        fixture.wait_until(later, |delivery| delivery.state == DeliveryState::Dead).await;
     let expected_error = "the channel is disabled: answered 410 Gone";
     assert_eq!(dead_letter.last_error.as_deref(), Some(expected_error));
     assert_eq!(receiver.received().len(), 1);
@@ -94,7 +107,9 @@ async fn redirect_fails_and_is_not_followed() {
 #[tokio::test]
 async fn endless_body_from_private_address_is_cut_off_and_not_quoted() {
     let fixture = Fixture::new().await;
-    let receiver = MockReceiver::start([MockResponse::InfiniteBody(500), MockResponse::InfiniteBody(200)]).await;
+    let receiver =
+        MockReceiver::start([MockResponse::InfiniteBody(500), MockResponse::InfiniteBody(200)])
+            .await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -157,7 +172,10 @@ async fn hung_receiver_times_out_with_unknown_outcome() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([MockResponse::Hang]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
-    let _notifier = fixture.spawn_notifier(DeliveryTimings { http_timeout: Duration::from_millis(200), ..TEST_TIMINGS });
+    let _notifier = fixture.spawn_notifier(DeliveryTimings {
+        http_timeout: Duration::from_millis(200),
+        ..TEST_TIMINGS
+    });
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     let timed_out = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert_eq!(timed_out.last_error.as_deref(), Some("no answer within 0.2 s"));

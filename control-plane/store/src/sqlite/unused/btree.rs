@@ -1,9 +1,9 @@
 //! Zeroes leftover data in B-tree pages and in each row's last overflow page.
 
 use super::pages::{self, OverflowTail, Page};
-use super::{ScanResult, Deadline, freelist};
+use super::{Deadline, ScanResult, freelist};
 use crate::{StoreError, Tx};
-use hyperverge_control_core::sqlite_file::{OverflowChain, Layout, BTreePage, zero_ranges};
+use hyperverge_control_core::sqlite_file::{BTreePage, Layout, OverflowChain, zero_ranges};
 use std::slice::from_ref;
 
 /// Number of pages read between deadline checks.
@@ -15,7 +15,11 @@ const WRITE_CHUNK_SIZE: usize = 32;
 const MAX_DIRTY_PAGES: usize = 1_024;
 
 /// Scans for leftover data, starting at page number `cursor`.
-pub(super) async fn scan(tx: &mut Tx, cursor: u32, deadline: Deadline) -> Result<ScanResult, StoreError> {
+pub(super) async fn scan(
+    tx: &mut Tx,
+    cursor: u32,
+    deadline: Deadline,
+) -> Result<ScanResult, StoreError> {
     let (layout, last_page) = pages::read_layout(tx).await?;
     let mut result = ScanResult::default();
     let mut from = cursor.max(1);
@@ -24,7 +28,12 @@ pub(super) async fn scan(tx: &mut Tx, cursor: u32, deadline: Deadline) -> Result
         let numbers: Vec<u32> = (from..=to).collect();
         let analysis = analyse_pages(&layout, pages::read(tx, &numbers).await?);
         result.dirty_pages.extend(analysis.cleaned_pages.iter().map(|(number, _)| number));
-        result.dirty_pages.extend(pages::find_dirty_tails(tx, &layout, &analysis.chains).await?.iter().map(|tail| tail.owner));
+        result.dirty_pages.extend(
+            pages::find_dirty_tails(tx, &layout, &analysis.chains)
+                .await?
+                .iter()
+                .map(|tail| tail.owner),
+        );
         result.pages_read += u64::from(to - from + 1);
         from = to + 1;
         if deadline.is_expired() || result.dirty_pages.len() >= MAX_DIRTY_PAGES {
@@ -64,7 +73,9 @@ pub(super) async fn overwrite(
             };
             let OverflowTail { owner, number, used_bytes, mut page } = tail;
             let unused = used_bytes..layout.usable_size;
-            if free_pages.binary_search(&owner).is_err() && zero_ranges(&mut page, from_ref(&unused)) {
+            if free_pages.binary_search(&owner).is_err()
+                && zero_ranges(&mut page, from_ref(&unused))
+            {
                 pages::write(tx, number, page).await?;
                 overwritten += 1;
             }

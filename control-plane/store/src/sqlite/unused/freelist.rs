@@ -4,9 +4,9 @@
 //! leaves.
 
 use super::pages;
-use super::{ScanResult, Deadline};
+use super::{Deadline, ScanResult};
 use crate::{StoreError, Tx};
-use hyperverge_control_core::sqlite_file::{Layout, FreelistTrunk, zero_ranges};
+use hyperverge_control_core::sqlite_file::{FreelistTrunk, Layout, zero_ranges};
 use std::slice::from_ref;
 
 /// Number of pages overwritten between deadline checks.
@@ -14,7 +14,11 @@ const WRITE_CHUNK_SIZE: usize = 64;
 
 /// Scans trunk pages from the end of the freelist, skipping the first `cursor`, until it finds
 /// leftover data.
-pub(super) async fn scan(tx: &mut Tx, cursor: u32, deadline: Deadline) -> Result<ScanResult, StoreError> {
+pub(super) async fn scan(
+    tx: &mut Tx,
+    cursor: u32,
+    deadline: Deadline,
+) -> Result<ScanResult, StoreError> {
     let (layout, _) = pages::read_layout(tx).await?;
     let trunks = pages::freelist_trunks(tx).await?;
 
@@ -53,7 +57,10 @@ pub(super) async fn overwrite(
                 pages::write(tx, *trunk, page).await?;
                 overwritten += 1;
             }
-            for chunk in pages::find_non_zero(tx, &layout, &parsed.leaf_pages).await?.chunks(WRITE_CHUNK_SIZE) {
+            for chunk in pages::find_non_zero(tx, &layout, &parsed.leaf_pages)
+                .await?
+                .chunks(WRITE_CHUNK_SIZE)
+            {
                 pages::fill_with_zeros(tx, &layout, chunk).await?;
                 overwritten += chunk.len() as u64;
                 if deadline.is_expired() {

@@ -10,12 +10,12 @@
 //! `upkeep.position` stores the index into [`PASSES`] in its upper 32 bits, and the cursor within
 //! that pass in its lower 32 bits.
 
+mod btree;
 mod freelist;
 mod pages;
-mod btree;
 
 use super::Database;
-use crate::limits::{MAX_SCRUB_SCAN_TIME, WAL_TRUNCATE_TIMEOUT, MAX_SCRUB_WRITE_TIME};
+use crate::limits::{MAX_SCRUB_SCAN_TIME, MAX_SCRUB_WRITE_TIME, WAL_TRUNCATE_TIMEOUT};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::clock;
@@ -104,7 +104,8 @@ impl Database {
             let mut scan = worker.scan_pages(*pass, cursor).await?;
             progress.pages_read += scan.pages_read;
             while !scan.dirty_pages.is_empty() {
-                progress.pages_overwritten += worker.overwrite_batch(*pass, &mut scan.dirty_pages).await?;
+                progress.pages_overwritten +=
+                    worker.overwrite_batch(*pass, &mut scan.dirty_pages).await?;
             }
 
             position = match scan.next_cursor {
@@ -145,7 +146,11 @@ impl Database {
 
     /// Overwrites some of `dirty_pages` in one transaction, then sleeps for the same duration to
     /// let other writers run.
-    async fn overwrite_batch(&self, pass: Pass, dirty_pages: &mut Vec<u32>) -> Result<u64, StoreError> {
+    async fn overwrite_batch(
+        &self,
+        pass: Pass,
+        dirty_pages: &mut Vec<u32>,
+    ) -> Result<u64, StoreError> {
         let mut tx = self.begin().await?;
         let deadline = Deadline::after(MAX_SCRUB_WRITE_TIME);
         let overwritten = match pass {
@@ -179,7 +184,8 @@ impl Database {
     /// Saves the current position, or marks the task as complete if `position` is `None`.
     async fn save_position(&self, position: Option<i64>) -> Result<(), StoreError> {
         // Only move the position forwards, because another process may have made more progress.
-        const ADVANCE_POSITION: &str = "UPDATE upkeep SET position = $2 WHERE name = $1 AND position < $2";
+        const ADVANCE_POSITION: &str =
+            "UPDATE upkeep SET position = $2 WHERE name = $1 AND position < $2";
         const DELETE_TASK: &str = "DELETE FROM upkeep WHERE name = $1";
         let mut tx = self.begin().await?;
         match position {

@@ -3,7 +3,7 @@
 
 use crate::params;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::sqlite_file::{OverflowChain, Layout};
+use hyperverge_control_core::sqlite_file::{Layout, OverflowChain};
 
 /// A page number and the page's contents.
 pub(super) type Page = (u32, Vec<u8>);
@@ -58,7 +58,11 @@ pub(super) async fn find_non_zero(
 }
 
 /// Fills whole pages with zeros.
-pub(super) async fn fill_with_zeros(tx: &mut Tx, layout: &Layout, numbers: &[u32]) -> Result<(), StoreError> {
+pub(super) async fn fill_with_zeros(
+    tx: &mut Tx,
+    layout: &Layout,
+    numbers: &[u32],
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE sqlite_dbpage SET data = zeroblob($2)
         WHERE pgno IN (SELECT value FROM json_each($1))";
     tx.execute(SQL, params![to_json_array(numbers), layout.page_size as i64]).await.map(drop)

@@ -1,7 +1,9 @@
 //! Fixtures for an open incident group, an acknowledged incident and a partly completed escalation.
 
-use crate::installation::api::{TIMEOUT, single_incident, list_items, pause_monitor, wait_for_outcome, wait_for_deliveries};
-use crate::installation::{UPGRADED_TARGET_IP, REGIONS};
+use crate::installation::api::{
+    TIMEOUT, list_items, pause_monitor, single_incident, wait_for_deliveries, wait_for_outcome,
+};
+use crate::installation::{REGIONS, UPGRADED_TARGET_IP};
 use crate::{Testbed, clock, targets};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Incident;
@@ -9,7 +11,8 @@ use hyperverge_cli::wait::{PollStatus, poll_until};
 use serde_json::{Value, json};
 
 // Monitor names and their unreachable targets. Only the grouped monitors share a network.
-const GROUPED_MONITORS: [(&str, &str); 2] = [("stock", "127.85.0.1:1"), ("shipping", "127.85.0.1:2")];
+const GROUPED_MONITORS: [(&str, &str); 2] =
+    [("stock", "127.85.0.1:1"), ("shipping", "127.85.0.1:2")];
 const ACKNOWLEDGED_MONITOR: (&str, &str) = ("archive", "127.86.0.1:1");
 const ESCALATING_MONITOR: (&str, &str) = ("billing", "127.87.0.1:1");
 
@@ -35,11 +38,24 @@ pub(super) async fn create(testbed: &Testbed) -> Result<()> {
     });
     testbed.client.post::<Value>("routes", &route).await?;
 
-    tokio::try_join!(create_failing_monitor(testbed, GROUPED_MONITORS[0], WAREHOUSE_CHANNEL), create_failing_monitor(testbed, GROUPED_MONITORS[1], WAREHOUSE_CHANNEL))?;
-    wait_for_deliveries(testbed, &wait_for_group(testbed, "open").await?, WAREHOUSE_CHANNEL, &["opened"]).await?;
-    let acknowledged = create_failing_monitor(testbed, ACKNOWLEDGED_MONITOR, HELP_DESK_CHANNEL).await?;
+    tokio::try_join!(
+        create_failing_monitor(testbed, GROUPED_MONITORS[0], WAREHOUSE_CHANNEL),
+        create_failing_monitor(testbed, GROUPED_MONITORS[1], WAREHOUSE_CHANNEL)
+    )?;
+    wait_for_deliveries(
+        testbed,
+        &wait_for_group(testbed, "open").await?,
+        WAREHOUSE_CHANNEL,
+        &["opened"],
+    )
+    .await?;
+    let acknowledged =
+        create_failing_monitor(testbed, ACKNOWLEDGED_MONITOR, HELP_DESK_CHANNEL).await?;
     wait_for_deliveries(testbed, &acknowledged, FIRST_STEP_CHANNEL, &["opened"]).await?;
-    testbed.client.post::<Value>(&format!("incidents/{acknowledged}/acknowledge"), &json!({})).await?;
+    testbed
+        .client
+        .post::<Value>(&format!("incidents/{acknowledged}/acknowledge"), &json!({}))
+        .await?;
     let escalating = create_failing_monitor(testbed, ESCALATING_MONITOR, HELP_DESK_CHANNEL).await?;
     wait_for_deliveries(testbed, &escalating, FIRST_STEP_CHANNEL, &["opened"]).await?;
     wait_for_deliveries(testbed, &escalating, LAST_STEP_CHANNEL, &[]).await
@@ -98,7 +114,11 @@ async fn check_escalation_completes(testbed: &Testbed) -> Result<()> {
 }
 
 /// Creates a failing monitor and returns its incident's ID.
-async fn create_failing_monitor(testbed: &Testbed, (name, target): (&str, &str), team: &str) -> Result<String> {
+async fn create_failing_monitor(
+    testbed: &Testbed,
+    (name, target): (&str, &str),
+    team: &str,
+) -> Result<String> {
     let spec = json!({
         "kind": "tcp", "target": target, "regions": REGIONS, "notify": [team], "labels": { "team": team },
     });
@@ -113,7 +133,8 @@ async fn wait_for_group(testbed: &Testbed, state: &str) -> Result<String> {
     poll_until(&format!("the group is {state}"), TIMEOUT, async || {
         let groups = list_items(testbed, &format!("groups?state={state}")).await?;
         let is_expected = |group: &&Value| {
-            group["member_count"] == GROUPED_MONITORS.len() && group["cause"]["value"] == "127.85.0.1"
+            group["member_count"] == GROUPED_MONITORS.len()
+                && group["cause"]["value"] == "127.85.0.1"
         };
         let Some(group) = groups.iter().find(is_expected) else {
             return Ok(PollStatus::Pending(json!(groups).to_string()));

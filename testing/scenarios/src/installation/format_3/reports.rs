@@ -16,7 +16,8 @@ const CORRECTIONS: [(&str, &str, i64); 2] =
 const CORRECTION_DURATION: SignedDuration = SignedDuration::from_secs(3);
 
 pub(super) async fn create(testbed: &Testbed) -> Result<()> {
-    let availability_slo = json!({ "name": "checkout-up", "monitors": [RECOVERED_MONITOR], "target": 99.9 });
+    let availability_slo =
+        json!({ "name": "checkout-up", "monitors": [RECOVERED_MONITOR], "target": 99.9 });
     let latency_slo = json!({
         "name": "payments-fast", "title": "Payments answer quickly", "labels": { "team": "payments" },
         "target": 99, "latency": "900ms", "window": "month", "time_zone": "Europe/Berlin", "alerts": false,
@@ -51,7 +52,9 @@ pub(super) async fn check(testbed: &Testbed, upgraded_at: Timestamp) -> Result<(
 async fn wait_for_objective_updates(testbed: &Testbed, since: Timestamp) -> Result<()> {
     poll_until("both objectives have a new state", TIMEOUT, async || {
         let objectives = list_items(testbed, "objectives").await?;
-        let is_updated = |objective: &&Value| parse_timestamp(&objective["state"]["at"]).is_ok_and(|at| at > since);
+        let is_updated = |objective: &&Value| {
+            parse_timestamp(&objective["state"]["at"]).is_ok_and(|at| at > since)
+        };
         Ok(match objectives.iter().filter(is_updated).count() {
             2 => PollStatus::Ready(()),
             _ => PollStatus::Pending(json!(objectives).to_string()),
@@ -62,10 +65,12 @@ async fn wait_for_objective_updates(testbed: &Testbed, since: Timestamp) -> Resu
 
 /// Triggers a report manually, because the monthly schedule may not be due yet.
 async fn check_schedule(testbed: &Testbed) -> Result<()> {
-    let path = format!("report-schedules/{}", testbed.find_id("report-schedules", SCHEDULE_NAME).await?);
+    let path =
+        format!("report-schedules/{}", testbed.find_id("report-schedules", SCHEDULE_NAME).await?);
     testbed.client.post::<Value>(&format!("{path}/send"), &json!({})).await?;
     poll_until("a report arrives", TIMEOUT, async || {
-        if testbed.receiver()?.emails()?.iter().any(|email| email.envelope_to == [REPORT_RECIPIENT]) {
+        if testbed.receiver()?.emails()?.iter().any(|email| email.envelope_to == [REPORT_RECIPIENT])
+        {
             return Ok(PollStatus::Ready(()));
         }
         Ok(PollStatus::Pending(testbed.client.get_text(&path).await?))

@@ -1,7 +1,7 @@
 //! Fixtures for two named secrets: one used by a monitor and one by a channel.
 
 use crate::installation::api::{TIMEOUT, wait_for_outcome};
-use crate::installation::{UPGRADED_TARGET_IP, REGIONS, RECORDED_TARGET_IP};
+use crate::installation::{RECORDED_TARGET_IP, REGIONS, UPGRADED_TARGET_IP};
 use crate::{Testbed, clock, targets};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -42,7 +42,8 @@ pub(super) async fn check(testbed: &Testbed) -> Result<()> {
     let mut stored: Value = testbed.client.get(&channel_path).await?;
     stored["config"]["url"] = json!(format!("{url}/{CHANNEL}"));
     testbed.client.patch::<Value>(&channel_path, &json!({ "config": stored["config"] })).await?;
-    let test_result: Value = testbed.client.post(&format!("{channel_path}/test"), &json!({})).await?;
+    let test_result: Value =
+        testbed.client.post(&format!("{channel_path}/test"), &json!({})).await?;
     ensure!(test_result["accepted"] == true, "the channel's secret is lost: {test_result}");
 
     let monitor = testbed.find_id("monitors", MONITOR).await?;

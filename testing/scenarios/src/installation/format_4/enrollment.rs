@@ -3,10 +3,10 @@
 //! Version 0.4.0 wrote the whole command, including the token, to the audit log. An upgrade must
 //! remove the token from the database without revoking it.
 
-use crate::testbed::{self, TestbedConfig};
 use crate::installation::REGIONS;
 use crate::installation::api::{TIMEOUT, list_items};
 use crate::installation::format_2::string_field;
+use crate::testbed::{self, TestbedConfig};
 use crate::{Testbed, database, search};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::Agent;

@@ -1,9 +1,9 @@
 //! An incident that ended without a recovery, and an open alert for a failed cron job.
 
 use super::monitors::json_response;
-use crate::installation::api::{TIMEOUT, single_incident, pause_monitor, wait_for_deliveries};
+use crate::installation::api::{TIMEOUT, pause_monitor, single_incident, wait_for_deliveries};
 use crate::installation::format_2::{ping_path, post_form, string_field};
-use crate::installation::{REGIONS, RECORDED_TARGET_IP};
+use crate::installation::{RECORDED_TARGET_IP, REGIONS};
 use crate::{Testbed, clock, targets};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::Incident;
@@ -94,7 +94,8 @@ async fn create_failed_job(testbed: &Testbed) -> Result<()> {
 /// Waits until the monitor is down and [`CHANNEL`] has been alerted. Returns the incident's ID.
 async fn wait_for_alert(testbed: &Testbed, monitor_id: &str) -> Result<String> {
     let is_down = |incident: &Incident| incident.verdict == "down";
-    let incident = testbed.wait_for_incident(monitor_id, "the monitor is down", TIMEOUT, is_down).await?;
+    let incident =
+        testbed.wait_for_incident(monitor_id, "the monitor is down", TIMEOUT, is_down).await?;
     let incident_id = incident.id.to_string();
     wait_for_deliveries(testbed, &incident_id, CHANNEL, &["opened"]).await?;
     Ok(incident_id)
@@ -108,7 +109,8 @@ pub(super) async fn check(testbed: &Testbed) -> Result<()> {
 
     let monitor_id = testbed.find_id("monitors", JOB_MONITOR).await?;
     post_form(testbed, &ping_path(testbed, &monitor_id).await?, "").await?;
-    wait_for_deliveries(testbed, &incident.id.to_string(), CHANNEL, &["opened", "resolved"]).await?;
+    wait_for_deliveries(testbed, &incident.id.to_string(), CHANNEL, &["opened", "resolved"])
+        .await?;
 
     for (name, expected) in [(JOB_MONITOR, "recovered"), (FLOW_MONITOR, "no_longer_watched")] {
         let end = single_incident(testbed, name).await?.end;

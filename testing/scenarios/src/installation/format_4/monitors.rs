@@ -1,7 +1,7 @@
 //! A GraphQL monitor and a stream monitor, which also use the other new HTTP options.
 
 use crate::installation::api::{TIMEOUT, wait_for_outcome};
-use crate::installation::{UPGRADED_TARGET_IP, REGIONS, RECORDED_TARGET_IP};
+use crate::installation::{RECORDED_TARGET_IP, REGIONS, UPGRADED_TARGET_IP};
 use crate::{Testbed, clock, targets};
 use anyhow::Result;
 use serde_json::{Value, json};

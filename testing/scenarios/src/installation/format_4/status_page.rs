@@ -68,7 +68,11 @@ async fn create_maintenance(testbed: &Testbed) -> Result<()> {
     poll_until("the status page announces the maintenance window", TIMEOUT, async || {
         let posts = list_items(testbed, "status-posts").await?;
         let is_announced = posts.iter().any(|post| post["from_window"] == true);
-        Ok(if is_announced { PollStatus::Ready(()) } else { PollStatus::Pending(json!(posts).to_string()) })
+        Ok(if is_announced {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(json!(posts).to_string())
+        })
     })
     .await
 }

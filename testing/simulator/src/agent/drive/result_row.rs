@@ -7,7 +7,11 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, ResultRow};
 
-pub(super) fn to_result_row(topology: &Topology, check: &Check, response: &CheckResponse) -> ResultRow {
+pub(super) fn to_result_row(
+    topology: &Topology,
+    check: &Check,
+    response: &CheckResponse,
+) -> ResultRow {
     let outcome = match response.outcome {
         Outcome::Ok => wire::Outcome::Ok,
         Outcome::Degraded => wire::Outcome::Degraded,
@@ -31,7 +35,11 @@ pub(super) fn to_result_row(topology: &Topology, check: &Check, response: &Check
         message: failure_message(&topology.monitors[check.monitor].spec, response),
         address: if response.reached_target { address.clone() } else { String::new() },
         status: response.status,
-        burst_id: check.confirmation.map(|confirmation| confirmation.id.as_bytes().to_vec()).unwrap_or_default().into(),
+        burst_id: check
+            .confirmation
+            .map(|confirmation| confirmation.id.as_bytes().to_vec())
+            .unwrap_or_default()
+            .into(),
         burst_index: check.confirmation.map_or(0, |confirmation| confirmation.index),
         ..ResultRow::default()
     }
@@ -45,7 +53,9 @@ fn failure_message(spec: &MonitorSpec, response: &CheckResponse) -> String {
     };
     match (response.reason, limit) {
         ("status", _) => "answered 500, expected 200-299".to_owned(),
-        ("latency", Some(limit)) => format!("took {} ms, expected at most {limit}", response.duration_ms),
+        ("latency", Some(limit)) => {
+            format!("took {} ms, expected at most {limit}", response.duration_ms)
+        }
         _ => String::new(),
     }
 }

@@ -53,19 +53,33 @@ fn check_pages(tree: &Tree, schemas: &Value, table: &[(&str, &[&str])]) -> Vec<F
         let mut required = values.filter_map(Value::as_str).collect();
         collect_fields(schema, schemas, &mut BTreeSet::new(), &mut required);
         if required.is_empty() {
-            findings.push(Finding::for_path(OPENAPI_FILE, format!("has no schema {name} with fields")));
+            findings
+                .push(Finding::for_path(OPENAPI_FILE, format!("has no schema {name} with fields")));
         }
 
         let texts: Vec<&str> = pages.iter().filter_map(|page| tree.contents(page)).collect();
-        findings.extend(find_undocumented(pages.first().unwrap_or(&OPENAPI_FILE), &texts, required, name));
+        findings.extend(find_undocumented(
+            pages.first().unwrap_or(&OPENAPI_FILE),
+            &texts,
+            required,
+            name,
+        ));
     }
     findings
 }
 
 /// Returns a finding on `page` for each `required` field of `owner` that none of `texts` mentions.
-fn find_undocumented(page: &str, texts: &[&str], required: BTreeSet<&str>, owner: &str) -> Vec<Finding> {
-    let documented: BTreeSet<String> = texts.iter().copied().flat_map(code_span_identifiers).collect();
-    let missing = required.into_iter().filter(|field| !documented.contains(*field) && !COMMON_FIELDS.contains(field));
+fn find_undocumented(
+    page: &str,
+    texts: &[&str],
+    required: BTreeSet<&str>,
+    owner: &str,
+) -> Vec<Finding> {
+    let documented: BTreeSet<String> =
+        texts.iter().copied().flat_map(code_span_identifiers).collect();
+    let missing = required
+        .into_iter()
+        .filter(|field| !documented.contains(*field) && !COMMON_FIELDS.contains(field));
     missing.map(|field| Finding::for_path(page, format!("lacks `{field}` of {owner}"))).collect()
 }
 
@@ -124,7 +138,8 @@ mod tests {
 
     fn messages(schema: &str, page: &str) -> Vec<String> {
         let schemas = serde_json::from_str(SCHEMAS).unwrap();
-        let findings = check_pages(&Tree::from_files(&[("a.md", page)]), &schemas, &[(schema, &["a.md"])]);
+        let findings =
+            check_pages(&Tree::from_files(&[("a.md", page)]), &schemas, &[(schema, &["a.md"])]);
         findings.into_iter().map(|finding| finding.message).collect()
     }
 

@@ -21,7 +21,10 @@ const BODY_STRUCT: &str = "WebhookBody";
 pub(super) fn check_channel_fields(tree: &Tree, schemas: &Value) -> Vec<Finding> {
     let page = tree.contents(CHANNELS_PAGE).unwrap_or_default();
     let Some(configs) = schemas["ChannelConfig"]["anyOf"].as_array() else {
-        return vec![Finding::for_path(CHANNELS_PAGE, "the API's document lists no kinds of channels")];
+        return vec![Finding::for_path(
+            CHANNELS_PAGE,
+            "the API's document lists no kinds of channels",
+        )];
     };
     let mut findings = Vec::new();
     for config in configs {
@@ -42,17 +45,24 @@ pub(super) fn check_webhook_fields(tree: &Tree) -> Vec<Finding> {
     if required.is_empty() {
         return vec![Finding::for_path(BODY_SOURCES[0], format!("has no struct {BODY_STRUCT}"))];
     }
-    find_undocumented(WEBHOOKS_PAGE, &[tree.contents(WEBHOOKS_PAGE).unwrap_or_default()], required, BODY_STRUCT)
+    find_undocumented(
+        WEBHOOKS_PAGE,
+        &[tree.contents(WEBHOOKS_PAGE).unwrap_or_default()],
+        required,
+        BODY_STRUCT,
+    )
 }
 
 /// Collects the serialised field names of the struct `name` and its nested structs.
 fn collect_struct_fields<'a>(source: &'a str, name: &str, fields: &mut BTreeSet<&'a str>) {
     let headers = [format!("struct {name} {{"), format!("struct {name}<")];
-    let lines = source.lines().skip_while(|line| !headers.iter().any(|header| line.contains(header)));
+    let lines =
+        source.lines().skip_while(|line| !headers.iter().any(|header| line.contains(header)));
     let mut is_flattened = false;
     for line in lines.skip(1).take_while(|line| *line != "}").map(str::trim) {
         is_flattened |= line == "#[serde(flatten)]";
-        let Some((field, field_type)) = line.split_once(": ").filter(|_| !line.starts_with(['/', '#']))
+        let Some((field, field_type)) =
+            line.split_once(": ").filter(|_| !line.starts_with(['/', '#']))
         else {
             continue;
         };
@@ -80,7 +90,8 @@ mod tests {
     fn reports_field_documented_only_for_another_kind() {
         let kind = |title| json!({"title": title, "properties": {"url": {}}});
         let schemas = json!({"ChannelConfig": {"anyOf": [kind("a"), kind("b"), kind("c")]}});
-        let tree = Tree::from_files(&[(CHANNELS_PAGE, "# Kinds\n### `a`\nNone.\n### `b`\nIts `url`.\n")]);
+        let tree =
+            Tree::from_files(&[(CHANNELS_PAGE, "# Kinds\n### `a`\nNone.\n### `b`\nIts `url`.\n")]);
         assert_eq!(
             messages(check_channel_fields(&tree, &schemas)),
             ["lacks `url` of a", "lacks `url` of c"]
@@ -92,8 +103,11 @@ mod tests {
         let body = "struct WebhookBody<'a> {\n    r#type: String,\n    #[serde(flatten)]\n    \
                     late: Option<Late>,\n}\n";
         let nested = "pub struct Late {\n    /// Unit: s.\n    pub by: i64,\n}\n";
-        let tree =
-            Tree::from_files(&[(BODY_SOURCES[0], body), (BODY_SOURCES[1], nested), (WEBHOOKS_PAGE, "`type`")]);
+        let tree = Tree::from_files(&[
+            (BODY_SOURCES[0], body),
+            (BODY_SOURCES[1], nested),
+            (WEBHOOKS_PAGE, "`type`"),
+        ]);
         assert_eq!(messages(check_webhook_fields(&tree)), ["lacks `by` of WebhookBody"]);
     }
 }

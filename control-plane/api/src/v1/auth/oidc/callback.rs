@@ -1,6 +1,6 @@
 //! `GET /auth/oidc/callback`, which handles the redirect back from the SSO provider.
 
-use super::super::{user_agent, cookie, issue_tokens};
+use super::super::{cookie, issue_tokens, user_agent};
 use super::decrypt_sign_in_state;
 use crate::client::ClientNetwork;
 use crate::input::Params;
@@ -11,7 +11,7 @@ use http::HeaderMap;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::people::DenialReason;
-use hyperverge_control_services::auth::oidc::{self, SsoSignIn, AuthFlowState, Provider};
+use hyperverge_control_services::auth::oidc::{self, AuthFlowState, Provider, SsoSignIn};
 use hyperverge_control_services::notify::spawn_account_email;
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
@@ -55,7 +55,8 @@ pub(in crate::v1) async fn callback(
         Ok(session_cookie) => Ok((session_cookie, Redirect::to(redirect_path)).into_response()),
         Err(reason) => {
             warn!(why = reason, "a sign-in through the provider failed");
-            let encoded_reason = url::form_urlencoded::byte_serialize(reason.as_bytes()).collect::<String>();
+            let encoded_reason =
+                url::form_urlencoded::byte_serialize(reason.as_bytes()).collect::<String>();
             Ok(Redirect::to(&format!("{redirect_path}?refused={encoded_reason}")).into_response())
         }
     }
@@ -72,7 +73,8 @@ async fn complete_sign_in(
         // Only display known error codes, because an attacker can put arbitrary text in this
         // parameter.
         let error_code = params.error.as_deref();
-        let known = ERROR_DESCRIPTIONS.iter().find(|(known_code, _)| Some(*known_code) == error_code);
+        let known =
+            ERROR_DESCRIPTIONS.iter().find(|(known_code, _)| Some(*known_code) == error_code);
         let description = known.map_or("it gave no known reason", |(_, description)| description);
         return Ok(Err(format!("the sign-in provider refused: {description}")));
     };
@@ -104,7 +106,14 @@ async fn complete_sign_in(
     let shared = &api.shared;
     let claims = &claims;
     let settings = &settings;
-    let attempt = SsoSignIn { shared, settings, organisation, assertion: claims, network, linking_user: user_to_link };
+    let attempt = SsoSignIn {
+        shared,
+        settings,
+        organisation,
+        assertion: claims,
+        network,
+        linking_user: user_to_link,
+    };
     let mut emails = Vec::new();
     let outcome = match oidc::sign_in(&mut tx, &attempt, &mut emails).await? {
         Ok(user) => {

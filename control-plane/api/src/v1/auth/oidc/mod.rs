@@ -67,12 +67,14 @@ pub(in crate::v1) async fn start_sign_in(
     let (url, mut state) = provider.start_flow();
     state.linking = linking;
     let state_json = serde_json::to_vec(&state).map_err(Problem::internal)?;
-    let encrypted = URL_SAFE_NO_PAD.encode(api.shared.keys.encrypt(STATE_ENCRYPTION_CONTEXT, &state_json));
+    let encrypted =
+        URL_SAFE_NO_PAD.encode(api.shared.keys.encrypt(STATE_ENCRYPTION_CONTEXT, &state_json));
     Ok((cookie::set_oidc_state(&encrypted, SSO_FLOW_TIMEOUT, api.is_https()), url))
 }
 
 /// Decrypts the sign-in state from a callback request's cookie.
 fn decrypt_sign_in_state(api: &Api, headers: &HeaderMap) -> Option<AuthFlowState> {
     let encrypted = URL_SAFE_NO_PAD.decode(cookie::read_oidc_state(headers)?).ok()?;
-    serde_json::from_slice(&api.shared.keys.decrypt(STATE_ENCRYPTION_CONTEXT, &encrypted).ok()?).ok()
+    serde_json::from_slice(&api.shared.keys.decrypt(STATE_ENCRYPTION_CONTEXT, &encrypted).ok()?)
+        .ok()
 }

@@ -9,11 +9,11 @@ mod progress;
 mod selection;
 
 use super::pending_check::{NDJSON_CONTENT_TYPE, accepts_ndjson};
-use super::trial::{MINUTE, select_agents, millis};
-use super::{validate_draft, secrets};
+use super::trial::{MINUTE, millis, select_agents};
+use super::{secrets, validate_draft};
 use crate::caller::Editor;
 use crate::input::JsonBody;
-use crate::limits::{TEST_QUEUE_TIMEOUT, MAX_TESTED_MONITORS_PER_MINUTE, TRIAL_GRACE_PERIOD};
+use crate::limits::{MAX_TESTED_MONITORS_PER_MINUTE, TEST_QUEUE_TIMEOUT, TRIAL_GRACE_PERIOD};
 use crate::v1::secrets::resolve_ephemeral_secrets;
 use crate::{Api, Problem};
 use axum::Json;
@@ -31,7 +31,7 @@ use hyperverge_control_store::trials::{self, NewTrial};
 use hyperverge_control_store::{Tx, assignments};
 use hyperverge_protocol::egress::UrlPrefix;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
-use progress::{TestProgress, PendingMonitor};
+use progress::{PendingMonitor, TestProgress};
 use selection::{SelectedMonitor, select_monitors};
 
 /// Checks monitors immediately, once from each of their regions, without affecting stored results,
@@ -54,14 +54,18 @@ pub(super) async fn test(
     let base_url = base_url.map_err(|error| Problem::invalid_field("base_url", error))?;
     let organisation = caller.organisation;
     let test_id = clock::new_id();
-    let inline_secrets = resolve_ephemeral_secrets(&api, caller, std::mem::take(&mut request.secrets)).await?;
+    let inline_secrets =
+        resolve_ephemeral_secrets(&api, caller, std::mem::take(&mut request.secrets)).await?;
 
     let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let selected = select_monitors(&mut tx, &api, organisation, request).await?;
     let now = tx.now().await?;
     let total = selected.len();
-    let recent_count = trials::count_recent_automated(&mut tx, organisation, now - millis(MINUTE)).await?;
-    if recent_count + i64::try_from(total).unwrap_or(MAX_TESTED_MONITORS_PER_MINUTE) > MAX_TESTED_MONITORS_PER_MINUTE {
+    let recent_count =
+        trials::count_recent_automated(&mut tx, organisation, now - millis(MINUTE)).await?;
+    if recent_count + i64::try_from(total).unwrap_or(MAX_TESTED_MONITORS_PER_MINUTE)
+        > MAX_TESTED_MONITORS_PER_MINUTE
+    {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
     trials::delete_expired(&mut tx, organisation, now - millis(MINUTE)).await?;
@@ -70,7 +74,9 @@ pub(super) async fn test(
     let mut finished = Vec::new();
     let mut pending = Vec::new();
     for monitor in selected {
-        let (item, spec) = prepare_for_test(&mut tx, &api, caller, monitor, (base_url.as_ref(), &inline_secrets)).await?;
+        let (item, spec) =
+            prepare_for_test(&mut tx, &api, caller, monitor, (base_url.as_ref(), &inline_secrets))
+                .await?;
         let Some(spec) = spec else {
             finished.push(item);
             continue;
@@ -99,12 +105,13 @@ pub(super) async fn test(
     tx.commit().await?;
     api.shared.wake.trials.notify_one();
 
-    let progress = TestProgress { api: api.clone(), organisation, test_id, total, finished, pending };
+    let progress =
+        TestProgress { api: api.clone(), organisation, test_id, total, finished, pending };
     Ok(if accepts_ndjson(&headers) {
-([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], progress.into_ndjson_stream()).into_response()
-} else {
-Json(progress.wait_for_all().await?).into_response()
-})
+        ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], progress.into_ndjson_stream()).into_response()
+    } else {
+        Json(progress.wait_for_all().await?).into_response()
+    })
 }
 
 /// Prepares a monitor for testing. Returns its result entry and, if the monitor can be checked, its
@@ -141,14 +148,18 @@ async fn prepare_for_test(
     }
 
     let stored = stored.as_ref().map(|(id, spec)| (*id, spec));
-    let resolved = match validate_draft(draft, stored.map(|(_, spec)| spec)).into_result(Vec::new()) {
-        Ok(spec) => secrets::resolve_with_overrides(tx, api, caller, &spec, (stored, inline_secrets)).await,
+    let resolved = match validate_draft(draft, stored.map(|(_, spec)| spec)).into_result(Vec::new())
+    {
+        Ok(spec) => {
+            secrets::resolve_with_overrides(tx, api, caller, &spec, (stored, inline_secrets)).await
+        }
         Err(problems) => Err(Problem::invalid(problems)),
     };
     Ok(match resolved {
         Ok(resolved) => (item, Some(resolved.spec)),
         Err(problem) => {
-            let errors = problem.into_field_errors()?.into_iter().map(advice::append_hint).collect();
+            let errors =
+                problem.into_field_errors()?.into_iter().map(advice::append_hint).collect();
             (TestedMonitor { errors, ..item }, None)
         }
     })

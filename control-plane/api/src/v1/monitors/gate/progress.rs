@@ -61,12 +61,19 @@ impl TestProgress {
             tokio::time::sleep(TEST_POLL_INTERVAL).await;
             let mut tx = self.api.shared.store.read().await?;
             let now = tx.now().await?;
-            let pending_ids = trials::list_pending(&mut tx, self.organisation, self.test_id, now).await?;
+            let pending_ids =
+                trials::list_pending(&mut tx, self.organisation, self.test_id, now).await?;
             let finished: Vec<_> =
                 self.pending.extract_if(.., |monitor| !pending_ids.contains(&monitor.id)).collect();
             for PendingMonitor { id, item, quorum, trace_url, missing_regions } in finished {
                 let responses = trials::list_results(&mut tx, self.organisation, id).await?;
-                let check = Some(build_check_response(quorum, trace_url.as_deref(), missing_regions, responses, true));
+                let check = Some(build_check_response(
+                    quorum,
+                    trace_url.as_deref(),
+                    missing_regions,
+                    responses,
+                    true,
+                ));
                 self.finished.push(TestedMonitor { check, ..item });
             }
         }

@@ -3,11 +3,11 @@
 use crate::input::JsonBody;
 use crate::problem::truncate_name;
 use crate::{Api, Problem, returned};
-use hyperverge_api_types::{NewTest, MAX_TESTED_MONITORS};
+use hyperverge_api_types::{MAX_TESTED_MONITORS, NewTest};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::ANY;
-use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::monitor_search::{self, Filter};
+use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::{Tx, names};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -32,17 +32,23 @@ pub(super) async fn select_monitors(
     organisation: OrganisationId,
     request: NewTest,
 ) -> Result<Vec<SelectedMonitor>, Problem> {
-    let too_many =
-        |field| Problem::invalid_field(field, format!("must give at most {MAX_TESTED_MONITORS} monitors"));
+    let too_many = |field| {
+        Problem::invalid_field(field, format!("must give at most {MAX_TESTED_MONITORS} monitors"))
+    };
     if request.monitors.len() + request.specs.len() > MAX_TESTED_MONITORS {
         return Err(too_many("monitors"));
     }
 
     let mut by_name = BTreeMap::new();
     for (index, name) in request.monitors.iter().enumerate() {
-        let unknown_monitor =
-            || Problem::invalid_field(format!("monitors[{index}]"), "names a monitor that does not exist");
-        let monitor = find_by_name_or_id(tx, organisation, name).await?.ok_or_else(unknown_monitor)?;
+        let unknown_monitor = || {
+            Problem::invalid_field(
+                format!("monitors[{index}]"),
+                "names a monitor that does not exist",
+            )
+        };
+        let monitor =
+            find_by_name_or_id(tx, organisation, name).await?.ok_or_else(unknown_monitor)?;
         by_name.insert(monitor.spec.name.clone(), monitor);
     }
 
@@ -72,7 +78,8 @@ pub(super) async fn select_monitors(
             return Err(Problem::invalid_field(format!("specs[{index}]"), "must be an object"));
         }
         let name = truncate_name(spec["name"].as_str().unwrap_or_default());
-        let stored = find_by_name_or_id(tx, organisation, &name).await?.as_ref().and_then(decrypt_spec);
+        let stored =
+            find_by_name_or_id(tx, organisation, &name).await?.as_ref().and_then(decrypt_spec);
         let draft = match JsonBody(spec.to_string().into()).parse_create(&returned::MONITOR) {
             Ok(draft) => Ok(draft),
             Err(problem) => Err(problem.into_field_errors()?),
@@ -81,7 +88,10 @@ pub(super) async fn select_monitors(
     }
 
     match selected.len() {
-        0 => Err(Problem::invalid_field("labels", "must match a monitor, or give `monitors` or `specs`")),
+        0 => Err(Problem::invalid_field(
+            "labels",
+            "must match a monitor, or give `monitors` or `specs`",
+        )),
         count if count > MAX_TESTED_MONITORS => Err(too_many("labels")),
         _ => Ok(selected),
     }
@@ -92,7 +102,8 @@ async fn find_by_name_or_id(
     organisation: OrganisationId,
     name_or_id: &str,
 ) -> Result<Option<Monitor>, Problem> {
-    let id = names::MONITORS.find_id(tx, organisation, name_or_id).await?.or(name_or_id.parse().ok());
+    let id =
+        names::MONITORS.find_id(tx, organisation, name_or_id).await?.or(name_or_id.parse().ok());
     let Some(id) = id else { return Ok(None) };
     Ok(monitors::get(tx, organisation, id).await?)
 }
