@@ -23,7 +23,7 @@ macro_rules! timed {
         let end = started + timeout.0;
         let timer = std::pin::pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
         let mut $deadline = $crate::probe::deadline::Deadline::new(end, timeout, timer);
-        let mut $observation = hyperverge_protocol::outcome::Observation::bare(
+        let mut $observation = hyperverge_protocol::outcome::Observation::new(
             hyperverge_protocol::outcome::Outcome::Ok,
             None,
             "",

@@ -38,9 +38,9 @@ pub(super) async fn run(
         }
         .await
     });
-    let mut observation = lookup.seen;
-    if let Err(failure) = lookup.judged {
-        failure.end(&mut observation);
+    let mut observation = lookup.observation;
+    if let Err(failure) = lookup.result {
+        failure.apply_to(&mut observation);
         return observation;
     }
 

@@ -82,10 +82,10 @@ impl Probe for GrpcProbe {
         });
 
         // Drop the HTTP details and the binary body, which aren't useful to users.
-        if let Some(details) = &mut output.seen.details {
+        if let Some(details) = &mut output.observation.details {
             details.http = None;
         }
-        output.seen.sample = Vec::new();
+        output.observation.sample = Vec::new();
         output
     }
 }

@@ -73,7 +73,7 @@ pub struct IncidentEnd {
     #[cfg_attr(feature = "openapi", schema(value_type = EndKind))]
     pub kind: OpenEnum<EndKind>,
     /// The reason that the incident was closed, if the subject did not recover.
-    #[cfg_attr(feature = "openapi", schema(value_type = Option<Ending>))]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<ClosureReason>))]
     pub reason: Option<OpenEnum<ClosureReason>>,
 }
 

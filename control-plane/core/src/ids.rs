@@ -109,7 +109,8 @@ macro_rules! define_ids {
 define_ids! {
     /// Identifies an organisation.
     OrganisationId,
-    /// Identifies a user.
+    /// Identifies a user. As the author of an action, it can also identify an API token, or the
+    /// channel whose incident link was used.
     UserId,
     /// Identifies a user's sign-in session.
     SessionId,

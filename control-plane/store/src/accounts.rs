@@ -92,7 +92,7 @@ pub async fn change_email(tx: &mut Tx, user: &User, email: &str) -> Result<(), S
 }
 
 fn account_from_row(row: &Row) -> Result<Account, StoreError> {
-    let is_set = |column| row.get::<Option<Timestamp>>(column).map(|value| value.is_some());
+    let is_set = |column| row.get::<Option<i64>>(column).map(|value| value.is_some());
     Ok(Account {
         user: users::user_from_row(row)?,
         has_password: row.get::<Option<String>>("password_hash")?.is_some(),

@@ -30,7 +30,7 @@ pub const ROUTES: Table<StoredRoute> = Table {
     update: "UPDATE routes SET name = $3, matches = $4, channels = $5, revision = $6,
             created_at = $7, updated_at = $8, escalate = $9, hours = $10
         WHERE organisation_id = $1 AND id = $2",
-    read,
+    read: route_from_row,
 };
 
 /// Returns all of the organisation's notification routes, ordered by name.

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::params;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::{LegacyIncident, VerdictChange};
 use serde_json::json;
@@ -146,7 +146,7 @@ pub async fn past_incidents(
             AND e.kind IN ('opened', 'widened', 'narrowed', 'changed')
         ORDER BY i.started_at, i.id, e.number";
 
-    let mut incidents: Vec<(MonitorId, LegacyIncident)> = Vec::new();
+    let mut incidents: Vec<(IncidentId, LegacyIncident)> = Vec::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, monitor_id.to_string()]).await? {
         let id = row.get("id")?;
         let event = (row.get("at")?, row.parse("verdict")?);

@@ -73,8 +73,8 @@ impl<'de> NodeDeserializer<'de> {
 
 macro_rules! forward_integer_methods {
     ($($method:ident)*) => {
-        $(fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
-            self.whole(visitor)
+        $(fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
+            self.deserialize_integer(visitor)
         })*
     };
 }

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 pub struct Expect {
     /// Accepted HTTP status codes, such as `"204"`, `"200-299"` or `"2xx"`. Specify a single value
     /// or a list. HTTP only.
-    #[serde(deserialize_with = "status::ranges")]
+    #[serde(deserialize_with = "status::deserialize_ranges")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>, example = json!(["200-299"])))]
     pub status: Vec<StatusRange>,
     /// Maximum response time, summed over all phases. For ICMP, this is the DNS lookup plus the

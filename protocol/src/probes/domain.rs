@@ -60,7 +60,7 @@ impl Default for DomainOptions {
     }
 }
 
-fn check(spec: &MonitorSpec, problems: &mut Problems) {
+fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     let endpoint = parse_endpoint(&spec.target).ok().filter(|endpoint| endpoint.port.is_none());
     let is_domain = endpoint
         .is_some_and(|endpoint| endpoint.url.domain().is_some_and(|name| name.contains('.')));

@@ -53,7 +53,7 @@ fn deserialize_service<'de, D: serde::Deserializer<'de>>(
         .map(|name: Option<String>| name.filter(|name| !name.is_empty()))
 }
 
-fn check(spec: &MonitorSpec, problems: &mut Problems) {
+fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     let metadata = &spec.grpc.metadata;
     problems.require(metadata.len() <= MAX_HEADERS, "grpc.metadata", "must be at most 64");
     for (name, value) in metadata.iter().take(MAX_HEADERS) {

@@ -61,7 +61,7 @@ impl Default for HeartbeatOptions {
     }
 }
 
-fn check(spec: &MonitorSpec, problems: &mut Problems) {
+fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     let options = &spec.heartbeat;
     let is_valid_line = |text: &String| {
         (1..=MAX_CRON_BYTES).contains(&text.len())

@@ -106,7 +106,7 @@ impl NtpLimits {
     }
 }
 
-fn check(spec: &MonitorSpec, problems: &mut Problems) {
+fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     for (section, limits) in [("ntp.expect", &spec.ntp.expect), ("ntp.warn", &spec.ntp.warn)] {
         problems.require(
             limits.offset.is_none_or(|offset| !offset.0.is_zero()),

@@ -42,7 +42,7 @@ pub struct SshOptions {
     pub host_keys: Vec<String>,
 }
 
-fn check(spec: &MonitorSpec, problems: &mut Problems) {
+fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     let keys = &spec.ssh.host_keys;
     problems.require(
         keys.len() <= MAX_HOST_KEYS,

@@ -37,7 +37,7 @@ pub struct UdpOptions {
     pub expect_hex: Option<String>,
 }
 
-fn check(spec: &MonitorSpec, problems: &mut Problems) {
+fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     let udp = &spec.udp;
     problems.require(
         udp.send.is_some() != udp.send_hex.is_some(),

@@ -42,7 +42,7 @@ pub fn as_http(target: &str) -> String {
     }
 }
 
-fn check(spec: &MonitorSpec, problems: &mut Problems) {
+fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     let options = &spec.websocket;
     for (field, text, max_bytes) in [
         ("websocket.send", &options.send, MAX_SEND_BYTES),

@@ -39,5 +39,5 @@ pub(super) async fn get_registry_list(
             .await
             .map(|body| list = body)
     });
-    output.judged.map(|()| list).map_err(|failure| failure.message)
+    output.result.map(|()| list).map_err(|failure| failure.message)
 }

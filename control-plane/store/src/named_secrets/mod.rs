@@ -42,7 +42,7 @@ pub const SECRETS: Table<StoredSecret> = Table {
             sealed_value = $7, value_changed_at = $8, refreshed_at = $9, failing_since = $10,
             failure = $11, revision = $12, created_at = $13, updated_at = $14
         WHERE organisation_id = $1 AND id = $2",
-    read,
+    read: secret_from_row,
 };
 
 impl StoredSecret {
