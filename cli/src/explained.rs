@@ -16,7 +16,7 @@ pub(crate) fn print_votes(count: &VoteCount, indent: &str) {
 /// Prints the confirmation rounds, and the reasons for any that were skipped.
 pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
     for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
-        let reason = if is_recheck {
+        let reason = if *is_recheck {
             "to see whether it still fails".to_owned()
         } else {
             format!("after a failure in {region}")

@@ -163,7 +163,7 @@ fn collect_files(path: &Path, files: &mut Vec<PathBuf>, max_files: usize) -> Res
             collect_files(&entry, files, max_files)?;
         }
         if files.len() > max_files {
-            bail!("{} has more than {FILE_NAMES} files", path.display());
+            bail!("{} has more than {MAX_FILES} files", path.display());
         }
     }
     Ok(())

@@ -140,7 +140,7 @@ macro_rules! role_extractor {
 
             async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
                 let caller = Caller::from_request_parts(parts, api).await?;
-                at_least(caller, Role::$name).map(Self)
+                require_role(caller, Role::$name).map(Self)
             }
         }
     )*};

@@ -28,14 +28,14 @@ macro_rules! tasks {
 /// Wraps an async call as a task that keeps no state between runs.
 macro_rules! rounds {
     (|$process:ident| $round:expr) => {
-        Work::Rounds(|$process| Box::pin(async move { Ok($round.await?.into()) }))
+        TaskBody::Rounds(|$process| Box::pin(async move { Ok($round.await?.into()) }))
     };
 }
 
 /// Creates a stateful task from the default value of a worker type.
 macro_rules! worker {
     ($worker:ty) => {
-        Work::Worker(|_| Box::<$worker>::default())
+        TaskBody::Worker(|_| Box::<$worker>::default())
     };
 }
 

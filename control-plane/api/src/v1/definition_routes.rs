@@ -46,7 +46,7 @@ macro_rules! definition_routes {
             async fn $create(
                 State(api): State<Api>, Editor(caller): Editor, request: CreateRequest, body: JsonBody,
             ) -> Result<Response, Problem> {
-                let new = body.copied(&returned::DEFINITION)?;
+                let new = body.parse_create(&returned::DEFINITION)?;
                 resource::create::<$view>(&api, caller, request, &body.0, new).await
             }
 
@@ -66,7 +66,7 @@ macro_rules! definition_routes {
             async fn $put(
                 State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch, body: JsonBody,
             ) -> Result<Response, Problem> {
-                definitions::change::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Whole).await
+                definitions::update::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Replace).await
             }
 
             #[doc = $patch_text]
@@ -76,7 +76,7 @@ macro_rules! definition_routes {
             async fn $patch(
                 State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch, body: JsonBody,
             ) -> Result<Response, Problem> {
-                definitions::change::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Fields).await
+                definitions::update::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Patch).await
             }
 
             #[doc = $delete_text]

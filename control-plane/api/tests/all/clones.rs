@@ -47,7 +47,7 @@ async fn title_is_validated_searchable_and_not_sent_to_agents() {
     assert!(!to_agent_json(created.text.clone()).contains("title"));
     for path in ["/monitors?text=SHOP", "/api/v1/board"] {
         assert_eq!(
-            app.get(path, &token).await.expect(200).json()["items"][0]["title"],
+            app.get(path, &token).await.assert_status(200).json()["items"][0]["title"],
             "Shop (EU)"
         );
     }

@@ -171,7 +171,7 @@ mod tests {
     proptest! {
         #[test]
         fn client_input_cannot_spoof_last_hop(client_input in "[a-z0-9.:;,=\"\\\\ ]{0,40}") {
-            let line = format!("{written}, for=\"[2001:db8::1]:80\"");
+            let line = format!("{client_input}, for=\"[2001:db8::1]:80\"");
             let last = parse_forwarded(&[line]).pop().flatten();
             let proxied = "2001:db8::1".parse().ok();
             prop_assert!(last.is_none() || last == proxied, "{last:?}");

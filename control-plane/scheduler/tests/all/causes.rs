@@ -168,7 +168,7 @@ async fn only_certificate_failures_are_grouped_by_certificate() {
 /// Stores a failed check that has failure details but saw no certificate.
 async fn store_failure(
     scene: &MultiRegionFixture,
-    monitor_id: Uuid,
+    monitor_id: MonitorId,
     message: &str,
     trace_seed: u64,
 ) {
@@ -187,10 +187,10 @@ async fn store_failure(
     let result = NewResult {
         monitor_id,
         revision: 1,
-        slot: now / 60_000,
-        due: now * 1_000,
-        started: now * 1_000,
-        ended: now * 1_000 + 1,
+        slot: now.as_millis() / 60_000,
+        due: now.to_micros(),
+        started: now.to_micros(),
+        ended: now.to_micros() + Micros::MICROSECOND,
         outcome: wire::Outcome::Fail as i64,
         reason: Some("tls_expired".to_owned()),
         message: Some(message.to_owned()),

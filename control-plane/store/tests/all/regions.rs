@@ -13,7 +13,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 async fn ensure_region(store: Store, organisation: OrganisationId) -> Region {
     let mut tx = store.begin().await.unwrap();
     let region =
-        regions::ensure_region(&mut tx, organisation, clock::new_id(), "eu-west", at(5)).await;
+        regions::get_or_insert(&mut tx, organisation, clock::new_id(), "eu-west", at(5)).await;
     tx.commit().await.unwrap();
     region.unwrap().unwrap()
 }

@@ -17,7 +17,7 @@ async fn write_during_overwrite(store: &Store, other_writer: &mut LegacyDatabase
     let mut written = 0;
     let overwrite =
         async { while !store.overwrite_unused(OVERWRITE_BUDGET).await.unwrap().is_done {} };
-    tokio::pin!(work);
+    tokio::pin!(overwrite);
     loop {
         let write = async {
             let mut tx = store.begin().await.unwrap();
@@ -30,7 +30,7 @@ async fn write_during_overwrite(store: &Store, other_writer: &mut LegacyDatabase
         };
         tokio::select! {
             biased;
-            () = &mut work => return written,
+            () = &mut overwrite => return written,
             () = write => written += 2,
         }
     }

@@ -160,7 +160,7 @@ macro_rules! tables {
 
         /// The writes and locks of an uncommitted transaction.
         #[derive(Debug)]
-        pub struct Transaction { $($name: Redo<$key, $row>,)+ }
+        pub struct Transaction { $($name: RedoLog<$key, $row>,)+ }
 
         impl Database {
             /// Undoes all uncommitted writes and returns them as a transaction.
