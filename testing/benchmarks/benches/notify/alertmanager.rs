@@ -1,7 +1,7 @@
 //! Compares HyperVerge's delivery latency with Alertmanager's, using the same events and receiver.
 
 use crate::receiver::{EVENT_MARKER, start_healthy_receiver};
-use crate::stage::{Stage, opened, wait_for};
+use crate::stage::{Fixture, opened_notice, wait_for};
 use crate::{LatencyStats, LoadGenerator, env_or};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
@@ -29,13 +29,13 @@ pub(crate) async fn run() -> Option<String> {
 }
 
 pub(crate) fn numbered_notice(number: usize) -> Notice {
-    let mut notice = opened(clock::new_id());
+    let mut notice = opened_notice(clock::new_id());
     notice.target = Some(format!("{EVENT_MARKER}{number}"));
     notice
 }
 
 /// Commits the events as the correlator does, and wakes the notifier.
-pub(crate) async fn commit_events(fixture: &Stage, channels: &[ChannelId], events: Vec<usize>) {
+pub(crate) async fn commit_events(fixture: &Fixture, channels: &[ChannelId], events: Vec<usize>) {
     let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let notices: Vec<Notice> = events.into_iter().map(numbered_notice).collect();
@@ -57,10 +57,10 @@ pub(crate) async fn commit_events(fixture: &Stage, channels: &[ChannelId], event
 }
 
 async fn measure_hyperverge(load: &LoadGenerator) -> LatencyStats {
-    let fixture = Stage::new().await;
+    let fixture = Fixture::new().await;
     let _running = fixture.run(DeliveryTimings::default());
     let (url, arrivals) = start_healthy_receiver(load.event_count).await;
-    let (channel, _) = fixture.webhook(&url).await;
+    let (channel, _) = fixture.add_webhook(&url).await;
     let start_times =
         load.run(async |events| commit_events(&fixture, &[channel], events).await).await;
     LatencyStats::new(&start_times, &arrivals.wait_for_all().await)

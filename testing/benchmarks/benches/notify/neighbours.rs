@@ -2,7 +2,7 @@
 
 use crate::alertmanager::commit_events;
 use crate::receiver::{start_faulty_receivers, start_healthy_receiver};
-use crate::stage::Stage;
+use crate::stage::Fixture;
 use crate::{LatencyStats, LoadGenerator};
 use hyperverge_control_services::notify::DeliveryTimings;
 use std::time::Duration;
@@ -13,17 +13,17 @@ const MAX_P99_LATENCY: Duration = Duration::from_secs(1);
 /// Runs the benchmark and returns a description of the missed goal, if any.
 pub(crate) async fn run() -> Option<String> {
     let load = LoadGenerator::new(EVENTS_PER_SECOND);
-    let fixture = Stage::new().await;
+    let fixture = Fixture::new().await;
     let _running = fixture.run(DeliveryTimings::default());
     let mut channels = Vec::new();
     let mut receivers = Vec::new();
     for _ in 0..2 {
         let (url, arrivals) = start_healthy_receiver(load.event_count).await;
-        channels.push(fixture.webhook(&url).await.0);
+        channels.push(fixture.add_webhook(&url).await.0);
         receivers.push(arrivals);
     }
     for url in start_faulty_receivers().await {
-        channels.push(fixture.webhook(&url).await.0);
+        channels.push(fixture.add_webhook(&url).await.0);
     }
 
     let start_times =
