@@ -1,8 +1,8 @@
 //! All access to clocks and randomness in this crate goes through this module.
 //!
-//! Slots are timed with the boot clock plus an offset (see `hyperverge_agent_core::clock`), because
-//! the boot clock runs during suspend and is never adjusted. Durations use the monotonic clock. The
-//! wall clock is never used to timestamp results.
+//! Checks are scheduled with the boot clock plus an offset (see `hyperverge_agent_core::clock`),
+//! because the boot clock runs during suspend and is never adjusted. Durations use the monotonic
+//! clock. The wall clock is never used to timestamp results.
 
 use rand::SeedableRng;
 use rand::rngs::StdRng;

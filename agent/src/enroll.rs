@@ -118,7 +118,8 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
     Ok(Outcome { agent_id, region })
 }
 
-/// Decodes the token's link keys, which were already validated when the token was parsed.
+/// Decodes the control plane's TLS public keys from the token. They were already validated when the
+/// token was parsed.
 fn pinned_keys(token: &EnrollmentToken) -> Vec<VerifyingKey> {
     let decode_key = |text: &String| {
         hex::decode(text).ok().and_then(|raw| hyperverge_protocol::identity::public_key(&raw).ok())

@@ -12,8 +12,8 @@ use tracing::info;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Announces the shutdown through `link`, and waits until this agent has no slots left. Returns
-/// immediately if no other agent can take over.
+/// Announces the shutdown through `link`, and waits until this agent's monitors have been
+/// reassigned. Returns immediately if no other agent can take over.
 pub(crate) async fn hand_over(link: &mpsc::Sender<oneshot::Sender<bool>>, status: &Status) {
     let (reply_tx, reply_rx) = oneshot::channel();
     if status.link().session.is_none() || link.try_send(reply_tx).is_err() {
@@ -30,8 +30,8 @@ pub(crate) async fn hand_over(link: &mpsc::Sender<oneshot::Sender<bool>>, status
     };
     let _result = timeout(limits::HANDOVER_TIMEOUT, all_reassigned).await;
 
-    // Keep running briefly, because slots that are due just after the new set still belong to this
-    // agent.
+    // Keep running briefly, because this agent must still run the checks that are due just after
+    // the reassignment.
     sleep(ASSIGNMENT_LEAD_TIME + POLL_INTERVAL).await;
     info!(left = status.monitor_count.load(Relaxed), "monitors are handed over");
 }

@@ -150,8 +150,8 @@ fn read_enrollment(state_dir: &Path) -> Result<Option<Enrollment>, IdentityError
     record.map_err(|error| IdentityError::CorruptEnrollment { path, rule: error.to_string() })
 }
 
-/// Saves the changes from `before` to `after`. Returns `false` without writing if the host has
-/// since been re-enrolled with different keys.
+/// Saves the changes from `old_enrolment` to `new_enrolment`. Returns `false` without writing if
+/// the host has since been re-enrolled with different keys.
 pub fn save_changes(
     state_dir: &Path,
     before: &ActiveEnrollment,

@@ -7,12 +7,12 @@ use std::time::Duration;
 pub const RESULT_QUEUE_CAPACITY: usize = 4_096;
 /// Maximum number of results that the engine handles per loop iteration.
 pub const RESULT_BATCH_SIZE: usize = 512;
-/// Maximum number of rows buffered in memory before spooling. Beyond this, slots are reported as
-/// missed.
+/// Maximum number of results buffered in memory before spooling. Beyond this, checks are reported
+/// as missed.
 pub const MAX_PENDING_ROWS: usize = 50_000;
 /// Capacity of the engine's input channel.
 pub const ENGINE_QUEUE_CAPACITY: usize = 64;
-/// Maximum number of confirmation orders deferred while an assignment set is being prepared.
+/// Maximum number of confirmation requests that can wait while new assignments are being prepared.
 pub const MAX_DEFERRED_CONFIRMATIONS: usize = 256;
 /// Maximum number of concurrent test runs.
 pub const MAX_CONCURRENT_TRIALS: usize = 16;
@@ -84,7 +84,8 @@ pub const PERSIST_INTERVAL_MS: i64 = 30_000;
 pub const MAX_SET_LIFETIME_MS: u64 = 7 * 24 * 3600 * 1000;
 /// Maximum size of the cached assignment set file.
 pub const MAX_SET_FILE_BYTES: u64 = 160 * 1024 * 1024;
-/// Upper bound for anchors and slot numbers. As a timestamp, this is around the year 144,000.
+/// Upper bound for the timestamps and check sequence numbers in an assignment. As a timestamp, this
+/// is around the year 144,000.
 pub const MAX_TIMESTAMP_MS: i64 = 1 << 52;
 /// Maximum size of a configuration, token or state file.
 pub const MAX_STATE_FILE_BYTES: u64 = 1024 * 1024;

@@ -57,14 +57,14 @@ const OUTCOMES: [&str; 5] = ["ok", "degraded", "fail", "policy", "unsupported"];
 /// Values of the `phase` label.
 const PHASES: [&str; 5] = ["resolve", "connect", "tls", "processing", "transfer"];
 
-/// The `result` label for an accepted confirmation order. Most other values come from
+/// The `result` label for an accepted confirmation request. Most other values come from
 /// [`ConfirmationError`].
 pub const CONFIRMATION_ACCEPTED: &str = "taken";
 pub const CONFIRMATION_FORGED: &str = "forged";
 
-/// The `kind` label for a dropped routine success.
+/// The `kind` label for a successful check result that was dropped.
 pub const DROPPED_SUCCESS: &str = "success";
-/// The `kind` label for a dropped result that was not a routine success.
+/// The `kind` label for a dropped check result that was not an ordinary success.
 pub const DROPPED_FAILURE: &str = "failure";
 /// The `kind` label for a result that was dropped because too many rows were waiting for a batch.
 pub const DROPPED_BUFFER_FULL: &str = "waiting";
@@ -72,15 +72,16 @@ pub const DROPPED_BUFFER_FULL: &str = "waiting";
 /// Metrics for the on-disk result spool.
 #[derive(Debug)]
 pub struct SpoolMetrics {
-    /// Labelled by `lane`: `live` or `backlog`.
+    /// Number of batches written to disk, labelled by upload queue (`lane`): `live` or `backlog`.
     pub batches_sealed_total: IntCounterVec,
-    /// Labelled by `lane`.
+    /// Number of batches that the control plane has acknowledged, labelled by upload queue
+    /// (`lane`).
     pub batches_acknowledged_total: IntCounterVec,
     pub results_rejected_total: IntCounter,
     /// Labelled by `kind`: `success`, `failure` or `waiting`.
     pub results_dropped_total: IntCounterVec,
     pub bytes: IntGauge,
-    /// Number of unacknowledged batches, labelled by `lane`.
+    /// Number of unacknowledged batches, labelled by upload queue (`lane`).
     pub batches: IntGaugeVec,
     pub corrupt_records_total: IntCounter,
 }

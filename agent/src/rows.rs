@@ -13,8 +13,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use uuid::Uuid;
 
-/// A check's slot and timestamps. Timestamps use the control plane's clock, or the boot clock if
-/// the offset isn't known yet.
+/// A check's position in its monitor's schedule, and its timestamps. Timestamps use the control
+/// plane's clock, or the boot clock if the offset between the two isn't known yet.
 #[derive(Debug, Clone, Copy)]
 pub struct Timing {
     pub monitor: Uuid,

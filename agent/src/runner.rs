@@ -94,6 +94,8 @@ pub struct CompletedCheck {
     pub row: ResultRow,
     /// Encoded size of the row.
     pub encoded_len: usize,
+    /// Whether the row's timestamps use the boot clock, because the control plane's time isn't
+    /// known yet.
     pub undated: bool,
 }
 
@@ -141,7 +143,7 @@ impl<P: Prober> Runner<P> {
 
             // Reserve channel capacity before building the row, because holding a row would triple
             // the size of a waiting task. The channel only closes on shutdown, when the engine has
-            // already reported the slot as missed.
+            // already reported the check as missed.
             let Ok(permit) = results.reserve().await else { return };
             let to_timestamp =
                 |moment: ClockReading| moment.boot_us.saturating_add(offset_us.unwrap_or(0));

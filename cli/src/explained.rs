@@ -13,7 +13,8 @@ pub(crate) fn print_votes(count: &VoteCount, indent: &str) {
     }
 }
 
-/// Prints the confirmation rounds, and the reasons for any that were skipped.
+/// Prints the extra checks that were run to confirm a failure, and the reasons for any that were
+/// skipped.
 pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
     for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
         let reason = if *is_recheck {

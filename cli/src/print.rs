@@ -155,8 +155,8 @@ pub fn report_error(error: &anyhow::Error) -> ExitCode {
     ExitCode::from(client_error.map_or(fallback_code, exit_code_for))
 }
 
-/// Returns the errors that `detail` doesn't already mention. It usually starts with the first
-/// error.
+/// Returns the field errors that the `detail` message doesn't already mention. `detail` usually
+/// starts with the first error.
 fn remaining_errors<'a>(detail: &str, errors: &'a [FieldProblem]) -> &'a [FieldProblem] {
     match errors.split_first() {
         Some((first, rest)) if detail.starts_with(first.to_string().trim()) => rest,

@@ -41,7 +41,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// Runs the control plane until `stop` is cancelled, normally by the caller's signal handler.
-/// Reloads the configuration whenever `hangups` fires.
+/// Reloads the configuration on each SIGHUP.
 pub fn serve(
     configured: ValidatedConfig,
     roles: Roles,

@@ -36,8 +36,8 @@ const DELIVERY_RETRY_SECS: [u64; 21] = [
 /// Maximum `Retry-After` delay that is honoured.
 pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(3_600);
 
-/// Returns the delay after the one-based failed `attempt`, or `None` if no retries remain and the
-/// notification becomes a dead letter.
+/// Returns the delay before retrying a notification whose `attempt` (counted from 1) failed, or
+/// `None` if no retries remain and the notification is dead-lettered.
 ///
 /// Up to 10% jitter is added, so that many notifications aren't retried at once.
 pub fn delivery_delay(

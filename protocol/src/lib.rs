@@ -54,7 +54,7 @@ pub const LINK_PATH: &str = "/link";
 
 /// Advertised by agents that accept [`wire::Addresses`] updates.
 pub const ADDRESSES_CAPABILITY: &str = "addresses:1";
-/// Advertised by control planes that respond to [`wire::Leaving`].
+/// Capability advertised by control planes that respond to an agent's [`wire::Leaving`] message.
 pub const LEAVING_CAPABILITY: &str = "leaving:1";
 /// Advertised by control planes that accept [`wire::TrustedKeys`].
 pub const KEYS_CAPABILITY: &str = "keys:1";
@@ -66,5 +66,5 @@ pub const FIRST_CHECK_CAPABILITY: &str = "first-check:1";
 pub const TRIAL_CAPABILITY: &str = "trial:1";
 /// Advertised by agents that can run a traceroute ([`wire::TraceOrder`]).
 pub const TRACE_CAPABILITY: &str = "trace:1";
-/// Advertised by agents that redact secrets even when truncation cuts through them.
+/// Capability advertised by agents that redact a secret even if truncation leaves only part of it.
 pub const REDACTION_CAPABILITY: &str = "redaction:1";

@@ -2,27 +2,28 @@
 
 use std::time::Duration;
 
-/// Maximum size of a link frame, excluding its four-byte length prefix.
+/// Maximum size of a frame between an agent and the control plane, excluding its four-byte length
+/// prefix.
 pub const MAX_FRAME_BYTES: usize = 1024 * 1024;
 /// Maximum number of rows in a result batch. A row is typically 80 bytes and at most about 3 KiB.
 pub const MAX_BATCH_ROWS: usize = 2_000;
-/// Maximum encoded size of a result batch. On reaching it, the batch is sealed and a new one is
-/// started.
+/// Maximum encoded size of a result batch. On reaching it, the agent finishes the batch and starts
+/// a new one.
 pub const MAX_BATCH_BYTES: usize = 768 * 1024;
-/// Maximum encoded size of one part of an assignment set.
+/// Maximum encoded size of each chunk in which an agent's monitor assignments are sent.
 pub const MAX_SET_PART_BYTES: usize = 512 * 1024;
-/// Maximum number of parts in an assignment set (128 MiB in total).
+/// Maximum number of chunks in which an agent's monitor assignments are sent (128 MiB in total).
 pub const MAX_SET_PARTS: usize = 256;
 /// Maximum number of capabilities in a `Hello` message.
 pub const MAX_CAPABILITIES: usize = 64;
 /// Maximum length of a host name, version or capability on the wire.
 pub const MAX_SHORT_TEXT_BYTES: usize = 255;
 
-/// Delay between issuing an assignment set and its first slot, which gives the set time to reach
-/// the agent. The previous agent keeps checking in the meantime.
+/// Delay between assigning a monitor to an agent and its first scheduled check, which gives the
+/// assignment time to reach the agent. The previous agent keeps checking in the meantime.
 ///
 /// Monitors with short intervals use a shorter delay, because they would otherwise miss several
-/// slots.
+/// checks.
 pub const ASSIGNMENT_LEAD_TIME: Duration = Duration::from_secs(2);
 /// Minimum check interval.
 pub const INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -34,8 +35,8 @@ pub const JOB_INTERVAL_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
 pub const TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// Maximum check timeout.
 ///
-/// An agent's results are only complete up to its slowest running check, so this must stay well
-/// below the 90 s after which a region is considered to have no data.
+/// An agent can't declare its results complete while an earlier check is still running, so this
+/// must stay well below the 90 s after which a region is considered to have no data.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// Time allowed beyond a check's timeout for fetching tokens and running clean-up steps.
 pub const CHECK_GRACE_PERIOD: Duration = Duration::from_secs(10);
@@ -76,8 +77,8 @@ pub const MAX_PATTERN_BYTES: usize = 1_024;
 pub const MAX_PATTERNS: usize = 64;
 /// Maximum combined source length of a monitor's regular expressions.
 pub const MAX_TOTAL_PATTERN_BYTES: usize = 4 * 1024;
-/// Maximum combined compiled size of a monitor's regular expressions. Each expression is kept in
-/// three forms.
+/// Maximum combined compiled size of a monitor's regular expressions. Each expression is compiled
+/// into three representations.
 pub const MAX_TOTAL_COMPILED_PATTERN_BYTES: usize = 1024 * 1024;
 /// Maximum size of the response sample stored with a failed result.
 pub const MAX_SAMPLE_BYTES: usize = 1_024;
@@ -101,8 +102,8 @@ pub const MAX_DEPENDENCIES: usize = 16;
 pub const MAX_FLAP_CHANGES: u32 = 32;
 /// Minimum window for flap detection.
 pub const MIN_FLAP_WINDOW: Duration = Duration::from_secs(60);
-/// Delay between confirmation checks in a round. It is measured from the previous check's response,
-/// or from its start if there was no response.
+/// Delay between the extra checks that confirm a failure. It is measured from the previous check's
+/// response, or from its start if there was no response.
 pub const CONFIRMATION_SPACING: Duration = Duration::from_secs(1);
 /// Maximum lifetime of a request for confirmation checks. Later results would be useless, because
 /// results more than ten minutes old do not affect incidents.

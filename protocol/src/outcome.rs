@@ -117,8 +117,8 @@ pub enum Reason {
     UnsupportedSpec,
     UnsupportedPermission,
     UnsupportedFamily,
-    /// The agent ran out of file descriptors, ports or memory. This never counts against the
-    /// target.
+    /// The agent ran out of file descriptors, ports or memory. This is never treated as a failure
+    /// of the target.
     AgentFault,
     /// The token endpoint did not issue a token, so the target could not be checked.
     TokenServer,

@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 
 use crate::limits::MAX_PATTERN_BYTES;
 
-/// Maximum size of a compiled pattern. Each pattern is kept in three forms.
+/// Maximum size of a compiled pattern. Each pattern is compiled into three representations.
 const MAX_COMPILED_BYTES: usize = 256 * 1024;
 /// Size of the lazy DFA's state cache for one search.
 const DFA_CACHE_BYTES: usize = 1024 * 1024;
@@ -25,7 +25,8 @@ const MAX_SEARCH_STEPS: usize = 16 * 1024 * 1024;
 /// Maximum nesting depth of groups.
 const MAX_NESTING: u32 = 64;
 
-/// An error compiling a pattern. The message is worded to follow a field name.
+/// An error compiling a pattern. The error message is meant to be appended to the name of the
+/// invalid field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PatternError {
     #[error("must be 1 to {MAX_PATTERN_BYTES} bytes")]
@@ -101,7 +102,8 @@ impl Pattern {
         self.source_bytes
     }
 
-    /// Returns the size of the NFA. The pattern's other two compiled forms are similar in size.
+    /// Returns the size of the NFA in bytes. The pattern's other two compiled representations are
+    /// similar in size.
     pub(crate) fn compiled_bytes(&self) -> usize {
         self.nfa.memory_usage()
     }

@@ -1,7 +1,7 @@
 //! Validation errors, each consisting of a field path and the rule that was violated.
 //!
 //! Every parser in this crate returns a list of these errors. The API returns them as problem
-//! details (RFC 9457), the CLI prints them, and the link includes them in rejections.
+//! details (RFC 9457), the CLI prints them, and the agent protocol includes them in rejections.
 //!
 //! Messages must never quote the input. Field names are included only if they do not look like
 //! secrets, which [`FieldProblem::new`] enforces.

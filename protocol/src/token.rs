@@ -26,9 +26,9 @@ pub struct EnrollmentToken {
     /// The control plane's `public_url`, used on networks that block UDP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// Hex-encoded public keys that the control plane may present on the link.
+    /// Hex-encoded public keys that the control plane may present when an agent connects.
     pub link_keys: Vec<String>,
-    /// The hex-encoded public key for verifying assignment sets.
+    /// The hex-encoded public key for verifying the agent's signed monitor assignments.
     pub assignment_key: String,
     /// The agent's region, for display only. The region stored in the database is authoritative.
     pub region: String,
@@ -84,7 +84,8 @@ impl EnrollmentToken {
         Ok(token)
     }
 
-    /// Returns the raw secret, which must only be sent over the link.
+    /// Returns the raw secret, which must only be sent over the agent's connection to the control
+    /// plane.
     pub fn secret(&self) -> Result<[u8; SECRET_BYTES], TokenError> {
         let error = TokenError::Field { field: "secret", rule: "must be 32 bytes of hexadecimal" };
         let bytes = hex::decode(&self.secret).map_err(|_| error.clone())?;

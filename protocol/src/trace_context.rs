@@ -1,8 +1,8 @@
 //! W3C Trace Context for checks. This is unrelated to traceroutes.
 //!
-//! The agent and the control plane derive the same IDs from a seed and the check's slot. All
-//! results for one monitor revision and region share a seed, so compacted results store it only
-//! once.
+//! The agent and the control plane derive the same IDs from a seed and the check's position in the
+//! schedule (its slot). All results for one monitor revision and region share a seed, so compacted
+//! results store the seed only once.
 
 use sha2::{Digest, Sha256};
 use std::array::from_fn;

@@ -1,11 +1,12 @@
-//! Collects results into batches, and decides when to seal them.
+//! Collects check results into batches, and decides when to seal (finalise) each batch for upload.
 //!
-//! A row is buffered for at most one second, or less if it is urgent: a monitor's first failure, or
-//! the result of a confirmation check. A full batch is sealed immediately. When idle, an empty
-//! batch is sealed every ten seconds to advance `complete_through`.
+//! A result is buffered for at most one second, or less if it is urgent: a monitor's first failure,
+//! or the result of a confirmation check. A full batch is sealed immediately. When idle, an empty
+//! batch is sealed every ten seconds to advance `complete_through`, the time up to which all
+//! results have been reported.
 //!
-//! Rows recorded before the clock was synchronised are *undated*, and never share a batch with
-//! dated rows.
+//! Results recorded before the clock was synchronised are *undated*, and never share a batch with
+//! other results.
 
 use crate::limits::{
     EMPTY_BATCH_INTERVAL_MS, MAX_BATCH_DELAY_MS, MAX_MISSED_RANGES_PER_BATCH,
@@ -16,7 +17,7 @@ use hyperverge_protocol::limits::{MAX_BATCH_BYTES, MAX_BATCH_ROWS};
 use hyperverge_protocol::wire::ResultRow;
 use std::collections::VecDeque;
 
-/// Maximum encoded size of one range of missed slots.
+/// Maximum encoded size of one range of missed checks.
 const MAX_MISSED_RANGE_BYTES: usize = 64;
 /// Maximum framing overhead per row.
 const ROW_OVERHEAD_BYTES: usize = 8;
@@ -28,8 +29,8 @@ pub struct DraftBatch {
     /// Encoded size of the rows.
     pub rows_bytes: usize,
     pub missed: Vec<MissedRange>,
-    /// The time up to which all results have been reported. When several drafts are taken together,
-    /// this is only set on the last, because it covers them all.
+    /// The time up to which all results have been reported. When several batches are produced at
+    /// once, only the last has this set, because it covers them all.
     pub complete_through_ms: Option<i64>,
     pub undated: bool,
 }
@@ -52,7 +53,7 @@ impl DraftBatch {
     }
 }
 
-/// Collects result rows and missed slots into draft batches.
+/// Collects check results and missed checks into batches for upload.
 #[derive(Debug)]
 pub struct Batcher {
     rows: Vec<ResultRow>,
@@ -60,12 +61,12 @@ pub struct Batcher {
     undated: bool,
     missed: MissedRanges,
     ready_drafts: VecDeque<DraftBatch>,
-    /// When the oldest pending row or missed range was added.
+    /// When the oldest buffered result or missed check was added.
     pending_since_ms: Option<i64>,
     /// When the oldest pending urgent row was added.
     urgent_since_ms: Option<i64>,
     sealed_at_ms: i64,
-    /// The earliest time to retry after sealing failed.
+    /// The earliest time to retry after a batch couldn't be finalised for upload.
     retry_at_ms: i64,
 }
 
@@ -99,18 +100,19 @@ impl Batcher {
         self.pending_since_ms.get_or_insert(boot_ms);
     }
 
-    /// Marks the latest row as urgent, so that its batch is sealed sooner.
+    /// Marks the latest result as urgent, so that its batch is flushed sooner.
     pub fn mark_urgent(&mut self, boot_ms: i64) {
         self.urgent_since_ms.get_or_insert(boot_ms);
     }
 
-    /// Records slots for which no check was run.
+    /// Records a range of scheduled checks that were not run.
     pub fn handle_missed(&mut self, missed: MissedRange, boot_ms: i64) {
         self.missed.add(missed);
         self.pending_since_ms.get_or_insert(boot_ms);
     }
 
-    /// Requeues drafts returned by [`Self::take`] that could not be sealed.
+    /// Puts back batches returned by [`Self::take`] that couldn't be finalised for upload, so that
+    /// they are retried later.
     pub fn requeue(&mut self, drafts: impl IntoIterator<Item = DraftBatch>, boot_ms: i64) {
         for draft in drafts {
             draft.missed.into_iter().for_each(|missed| self.handle_missed(missed, boot_ms));
@@ -141,17 +143,19 @@ impl Batcher {
         [rows_deadline, urgent_deadline].into_iter().flatten().fold(idle_deadline, i64::min)
     }
 
-    /// Returns the number of buffered rows, including those in ready drafts.
+    /// Returns the number of buffered results, including those in completed batches that haven't
+    /// been taken yet.
     pub fn pending_rows(&self) -> usize {
         self.rows.len() + self.ready_drafts.iter().map(|draft| draft.rows.len()).sum::<usize>()
     }
 
-    /// Returns `true` if there is nothing to seal.
+    /// Returns `true` if no results or missed checks are buffered.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty() && self.ready_drafts.is_empty() && self.missed.is_empty()
     }
 
-    /// Returns the number of missed slots that were dropped unreported since the last call.
+    /// Returns the number of missed checks that were discarded without being reported, and resets
+    /// the count.
     pub fn take_dropped_count(&mut self) -> u64 {
         self.missed.take_dropped_count()
     }
@@ -284,8 +288,8 @@ mod tests {
     }
 
     proptest! {
-        /// Every row and missed slot is emitted once and in order, and no draft exceeds the size
-        /// limits.
+        /// Every result and missed check is emitted once and in order, and no batch exceeds the
+        /// size limits.
         #[test]
         fn drafts_preserve_all_rows_within_size_limits(
             sizes in prop::collection::vec(1usize..4_000, 0..6_000),

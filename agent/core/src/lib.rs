@@ -49,7 +49,7 @@ pub enum Lane {
 }
 
 impl Lane {
-    /// Both lanes, in order of sending priority.
+    /// Both upload queues, in order of sending priority.
     pub const ALL: [Self; 2] = [Self::Live, Self::Backlog];
 
     /// Returns the lane's name for logs and metrics.

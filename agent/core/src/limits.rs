@@ -1,23 +1,24 @@
 //! Limits and timeouts for the agent's core logic.
 
-/// A slot that is overdue by more than this is *late*. Late slots are started at a limited rate.
+/// A scheduled check is overdue once it is this far past its due time. Overdue checks are started
+/// at a limited rate.
 pub const LATE_THRESHOLD_MS: i64 = 1_000;
-/// Rate limit for starting late slots, which avoids a burst of checks when the host resumes from
-/// suspend.
+/// Rate limit for starting overdue checks, which avoids a burst when the host resumes from suspend.
 pub const LATE_STARTS_PER_SECOND: i64 = 50;
-/// Deadline for starting all late slots of infrequent monitors (see [`LONG_INTERVAL_MS`]).
+/// Time within which all overdue checks of infrequent monitors (see [`LONG_INTERVAL_MS`]) must
+/// start.
 ///
 /// The rate limit is raised if necessary, so that a daily check is not skipped. This is shorter
-/// than [`MAX_SLOT_WAIT_MS`], so that the slots don't expire first.
+/// than [`MAX_SLOT_WAIT_MS`], so that the checks don't expire first.
 pub const CATCH_UP_WINDOW_MS: i64 = 15_000;
-/// A monitor counts as infrequent if its next slot is more than this far away. See
-/// [`CATCH_UP_WINDOW_MS`].
+/// A monitor counts as infrequent if its next scheduled check is more than this far in the future.
+/// See [`CATCH_UP_WINDOW_MS`].
 pub const LONG_INTERVAL_MS: i64 = 60_000;
-/// Maximum time that a due slot can wait before it is reported as missed.
+/// Maximum time that a due check can wait to start before it is reported as missed.
 ///
-/// `complete_through` can't advance past the oldest waiting slot, so one slot delays every
-/// monitor's data. This limit plus the longest check timeout is below the 90 s after which a region
-/// is considered to have no data.
+/// The agent can't report its results as complete past the oldest waiting check, so one check
+/// delays every monitor's data. This limit plus the longest check timeout is below the 90 s after
+/// which a region is considered to have no data.
 pub const MAX_SLOT_WAIT_MS: i64 = 20_000;
 /// If time advances by more than this between two scheduler calls, the host was suspended or a
 /// clock was stepped.
@@ -41,11 +42,11 @@ pub const TARGET_TICK_US: i64 = 5_000;
 /// Maximum concurrent checks per monitor: a scheduled check and a confirmation check, or two
 /// confirmation checks. The second only starts if the first appears to hang.
 pub const MAX_IN_FLIGHT_PER_MONITOR: usize = 2;
-/// Maximum number of unfinished confirmation rounds. Further orders are rejected.
+/// Maximum number of confirmation check requests in progress. Further requests are rejected.
 pub const MAX_ACTIVE_CONFIRMATIONS: usize = 256;
-/// Maximum number of confirmation order IDs retained for deduplication.
+/// Maximum number of confirmation request IDs retained to detect duplicates.
 pub const MAX_SEEN_CONFIRMATIONS: usize = 16_384;
-/// How far a confirmation order's timestamps may be ahead of the agent's clock.
+/// How far the timestamps in a request for confirmation checks may be ahead of the agent's clock.
 pub const MAX_CONFIRMATION_SKEW_MS: i64 = 5_000;
 
 /// Maximum number of clock samples to retain.
@@ -57,24 +58,28 @@ pub const CLOCK_DRIFT_PPM: i64 = 100;
 /// Error added to each clock sample because both sides round timestamps to milliseconds.
 pub const CLOCK_ROUNDING_US: i64 = 2_000;
 
-/// Maximum time that a result is buffered before its batch is sealed.
+/// Maximum time that a result is buffered before its batch is finalised for upload.
 pub const MAX_BATCH_DELAY_MS: i64 = 1_000;
 /// Maximum time that an urgent result is buffered (see [`crate::batch::Batcher::mark_urgent`]).
 /// Results that arrive in the meantime join the same batch.
 pub const URGENT_BATCH_DELAY_MS: i64 = 100;
-/// Minimum interval between urgent batches. A large outage produces urgent results continuously,
-/// and the live lane only holds [`MAX_LIVE_BATCHES`] batches.
+/// Minimum interval between batches that are flushed early for urgent results. A large outage
+/// produces urgent results continuously, and the live upload queue only holds [`MAX_LIVE_BATCHES`]
+/// batches.
 pub const MIN_URGENT_BATCH_INTERVAL_MS: i64 = 500;
 /// Delay before retrying when the spool could not accept a batch.
 pub const SEAL_RETRY_DELAY_MS: i64 = 100;
-/// Interval at which an idle agent sends an empty batch to advance `complete_through`.
+/// Interval at which an idle agent sends an empty batch, to tell the control plane that its results
+/// are up to date.
 pub const EMPTY_BATCH_INTERVAL_MS: i64 = 10_000;
-/// Maximum number of missed slot ranges per batch.
+/// Maximum number of ranges of missed checks per batch.
 pub const MAX_MISSED_RANGES_PER_BATCH: usize = 5_000;
-/// Maximum number of buffered missed slot ranges. Beyond this, the oldest are dropped and counted.
+/// Maximum number of buffered ranges of missed checks. Beyond this, the oldest are dropped and
+/// counted.
 pub const MAX_PENDING_MISSED_RANGES: usize = 100_000;
 
-/// Maximum number of unacknowledged batches in the live lane. Further batches go to the backlog.
+/// Maximum number of unacknowledged batches in the live upload queue. Further batches go to the
+/// backlog queue.
 pub const MAX_LIVE_BATCHES: usize = 8;
 /// Maximum number of live batches in flight.
 pub const LIVE_WINDOW: usize = 8;
@@ -82,8 +87,8 @@ pub const LIVE_WINDOW: usize = 8;
 pub const BACKLOG_WINDOW: usize = 32;
 /// Maximum number of empty filler batches used to replace batches that were lost from disk.
 pub const MAX_FILLER_BATCHES: u64 = 10_000;
-/// Fraction of the spool that routine successes may use, in eighths. The rest is reserved for
-/// failures and gap records.
+/// Fraction of the spool, in eighths, that ordinary successful results may use. The rest is
+/// reserved for failures and for records of missed checks.
 pub const SPOOL_ROUTINE_QUOTA_EIGHTHS: u64 = 7;
 /// Size at which a spool segment file is rotated.
 pub const MAX_SEGMENT_BYTES: u64 = 4 * 1024 * 1024;
@@ -96,11 +101,11 @@ pub const HEARTBEAT_RANGE_MS: (i64, i64) = (500, 60_000);
 pub const MAX_UNANSWERED_HEARTBEATS: usize = 3;
 /// How long the agent waits for a response to its `Hello`.
 pub const WELCOME_TIMEOUT_MS: i64 = 10_000;
-/// How long a lane pauses after a batch is permanently rejected.
+/// How long an upload queue pauses after the control plane permanently rejects a batch.
 pub const REJECTED_BACKOFF_MS: i64 = 60_000;
-/// Minimum and maximum time that a lane pauses when the control plane is busy.
+/// Minimum and maximum time that an upload queue pauses when the control plane is busy.
 pub const BUSY_BACKOFF_RANGE_MS: (i64, i64) = (50, 60_000);
-/// How long a lane pauses after sending a batch with an unexpected sequence number.
+/// How long an upload queue pauses after sending a batch with an unexpected sequence number.
 pub const SEQUENCE_MISMATCH_BACKOFF_MS: i64 = 200;
 
 /// A connection is considered stalled if no packet arrives for this long after a frame is sent.

@@ -8,7 +8,7 @@ use hyperverge_protocol::wire;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// The reason that a slot produced no result row.
+/// The reason that a scheduled check produced no result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::VariantArray)]
 pub enum MissedReason {
     /// The agent was overloaded, or the monitor's last check was still running.
@@ -17,7 +17,7 @@ pub enum MissedReason {
     Suspend,
     /// The agent was not running, or had no valid assignments.
     Stopped,
-    /// The check was a routine success, and its result was dropped because the spool was full.
+    /// The check succeeded as usual, and its result was dropped because the spool was full.
     SpoolFull,
 }
 
@@ -43,7 +43,7 @@ impl MissedReason {
     }
 }
 
-/// A range of missed slots, `first..=last`, for one monitor revision.
+/// A run of consecutive scheduled checks that one monitor revision missed. Both ends are inclusive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct MissedRange {
     pub monitor: Uuid,
@@ -58,7 +58,7 @@ impl MissedRange {
         Self { monitor, revision, first: slot, last: slot, reason }
     }
 
-    /// Returns the number of slots in the range.
+    /// Returns the number of missed checks in the range.
     pub fn slot_count(&self) -> u64 {
         self.last.abs_diff(self.first).saturating_add(1)
     }
@@ -67,11 +67,12 @@ impl MissedRange {
 /// Monitor ID, revision and reason. Only ranges with the same key can be merged.
 type MergeKey = (Uuid, u64, MissedReason);
 
-/// A queue of missed slots waiting to be batched, oldest first. Adjacent ranges are merged.
+/// A queue of missed checks waiting to be reported, oldest first. Adjacent ranges are merged.
 #[derive(Debug, Default)]
 pub struct MissedRanges {
     ranges: BTreeMap<u64, MissedRange>,
-    /// The ID of the latest range for each key, which subsequent slots may extend.
+    /// The ID of the latest range for each key, so that further missed checks can extend that
+    /// range.
     latest_by_key: BTreeMap<MergeKey, u64>,
     next_id: u64,
     dropped_slots: u64,
@@ -118,7 +119,8 @@ impl MissedRanges {
         self.ranges.is_empty()
     }
 
-    /// Returns the number of slots dropped because of overflow since the last call.
+    /// Returns the number of missed checks that were discarded because the queue was full, and
+    /// resets the count.
     pub fn take_dropped_count(&mut self) -> u64 {
         std::mem::take(&mut self.dropped_slots)
     }

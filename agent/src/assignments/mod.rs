@@ -81,20 +81,20 @@ impl VerifiedAssignment {
 #[derive(Debug, Clone, PartialEq)]
 pub struct VerifiedSet {
     pub version: u64,
-    /// When the set was issued, in control plane time.
+    /// When the control plane issued these assignments, by its own clock.
     pub issued_ms: i64,
     pub lifetime_ms: u64,
     pub region: String,
     pub assignments: Vec<VerifiedAssignment>,
 }
 
-/// A verified set, along with the original signed messages for saving to disk.
+/// A verified assignment set, along with the original signed messages for saving to disk.
 #[derive(Debug)]
 pub struct AssembledSet {
     pub set: VerifiedSet,
     pub manifest: SetManifest,
     pub parts: Vec<SetPart>,
-    /// The assignment keys to trust from now on, if the set includes any.
+    /// The signing keys to trust from now on, if the assignment set includes any.
     pub keys: Option<Vec<VerifyingKey>>,
 }
 
@@ -103,7 +103,7 @@ pub struct AssembledSet {
 pub struct Assembler {
     keys: Vec<VerifyingKey>,
     agent_id: AgentId,
-    /// Only sets with a higher version than this are accepted.
+    /// Only assignment sets with a higher version than this are accepted.
     current_version: u64,
     pending: Option<PartialSet>,
 }
@@ -116,18 +116,18 @@ struct PartialSet {
 }
 
 impl Assembler {
-    /// Creates an assembler that accepts sets signed for `agent_id` by any of `keys`, if they are
-    /// newer than `current_version`.
+    /// Creates an assembler that accepts assignments signed for `agent_id` by any of `keys`, if
+    /// they are newer than `current_version`.
     pub fn new(keys: Vec<VerifyingKey>, agent_id: AgentId, current_version: u64) -> Self {
         Self { keys, agent_id, current_version, pending: None }
     }
 
-    /// Replaces the keys that may sign sets and orders.
+    /// Replaces the keys that may sign assignments and on-demand check requests.
     pub fn set_trusted_keys(&mut self, keys: Vec<VerifyingKey>) {
         self.keys = keys;
     }
 
-    /// Returns the version of the current set, or 0 if there is none.
+    /// Returns the version of the current assignments, or 0 if there are none.
     pub fn current_version(&self) -> u64 {
         self.current_version
     }
@@ -137,8 +137,8 @@ impl Assembler {
         self.current_version = self.current_version.max(version);
     }
 
-    /// Verifies a manifest and starts assembling its set. Returns `Ok(None)` if parts are still
-    /// missing.
+    /// Verifies a manifest and starts assembling the assignment set that it describes. Returns
+    /// `Ok(None)` if chunks are still missing.
     pub fn handle_manifest(
         &mut self,
         manifest: SetManifest,
@@ -150,7 +150,7 @@ impl Assembler {
         self.try_finish()
     }
 
-    /// Verifies an order for confirmation checks.
+    /// Verifies a signed request for confirmation checks.
     pub fn verify_confirmation(
         &self,
         envelope: &Envelope,
@@ -158,17 +158,18 @@ impl Assembler {
         order::verify_confirmation(envelope, &self.keys, &self.agent_id)
     }
 
-    /// Verifies an order for a test run of an unsaved monitor.
+    /// Verifies a signed request for a test run of an unsaved monitor.
     pub fn verify_trial(&self, envelope: &Envelope) -> Result<Trial, OrderError> {
         order::verify_trial(envelope, &self.keys, &self.agent_id)
     }
 
-    /// Verifies an order for a traceroute.
+    /// Verifies a signed request for a traceroute.
     pub fn verify_trace(&self, envelope: &Envelope) -> Result<TraceOrder, OrderError> {
         order::verify_trace(envelope, &self.keys, &self.agent_id)
     }
 
-    /// Adds a part to the pending set. Returns `Ok(None)` if other parts are still missing.
+    /// Adds a chunk to the assignment set being assembled. Returns `Ok(None)` if other chunks are
+    /// still missing.
     pub fn handle_part(
         &mut self,
         part: SetPart,
@@ -238,8 +239,8 @@ impl Assembler {
     }
 }
 
-/// Validates one assignment. Returns `None` if it can't be scheduled, so that the rest of the set
-/// still runs.
+/// Validates one assignment. Returns `None` if it can't be scheduled, so that the other assignments
+/// still run.
 ///
 /// The monitor spec isn't parsed here. If it is invalid, each check reports the error instead.
 fn parse_assignment(wire: Assignment) -> Option<VerifiedAssignment> {

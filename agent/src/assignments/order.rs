@@ -1,7 +1,8 @@
-//! Verifies orders for confirmation checks, test runs and traceroutes.
+//! Verifies the control plane's requests (*orders*) for confirmation checks, test runs and
+//! traceroutes.
 //!
-//! Like assignment sets, orders must be signed for this agent with a trusted assignment key. The
-//! engine then decides whether to run them.
+//! Like assignments, these requests must be signed for this agent with a trusted assignment key.
+//! The engine then decides whether to run them.
 
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
@@ -12,7 +13,7 @@ use hyperverge_protocol::wire::{BurstOrder, Envelope, TraceOrder, TrialOrder};
 use prost::Message;
 use uuid::Uuid;
 
-/// The reason that an order was rejected.
+/// The reason that a signed request from the control plane was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OrderError {
     #[error("the order's signature is invalid: {0}")]
@@ -35,7 +36,8 @@ pub struct Trial {
     pub preview: bool,
 }
 
-/// Decodes a confirmation order, verifying that it was signed for `agent` by one of `keys`.
+/// Decodes a request for confirmation checks, verifying that it was signed for `agent` by one of
+/// `keys`.
 pub(super) fn verify_confirmation(
     envelope: &Envelope,
     keys: &[VerifyingKey],
@@ -53,7 +55,7 @@ pub(super) fn verify_confirmation(
     })
 }
 
-/// Decodes a test run order, verifying that it was signed for `agent` by one of `keys`.
+/// Decodes a test run request, verifying that it was signed for `agent` by one of `keys`.
 pub(super) fn verify_trial(
     envelope: &Envelope,
     keys: &[VerifyingKey],
@@ -65,7 +67,7 @@ pub(super) fn verify_trial(
     Ok(Trial { id: parse_uuid(&trial_id)?, region, spec_json, traceparent, expires_ms, preview })
 }
 
-/// Decodes a traceroute order, verifying that it was signed for `agent` by one of `keys`.
+/// Decodes a traceroute request, verifying that it was signed for `agent` by one of `keys`.
 pub(super) fn verify_trace(
     envelope: &Envelope,
     keys: &[VerifyingKey],

@@ -36,12 +36,12 @@ pub struct SetAge {
 }
 
 impl SetAge {
-    /// Creates an age of zero for a newly received set.
+    /// Creates an age of zero for newly received assignments.
     pub fn new(version: u64, boot_id: [u8; 16], boot_ms: i64) -> Self {
         Self { version, consumed_ms: 0, boot_id, boot_ms }
     }
 
-    /// Returns the set's age at the given time. Time is not counted across reboots.
+    /// Returns the age of the assignments at the given time. Time is not counted across reboots.
     pub fn advanced_to(&self, boot_id: [u8; 16], boot_ms: i64) -> Self {
         let elapsed =
             if self.boot_id == boot_id { boot_ms.saturating_sub(self.boot_ms) } else { 0 };
@@ -50,7 +50,7 @@ impl SetAge {
         Self { version: self.version, consumed_ms, boot_id, boot_ms }
     }
 
-    /// Returns the boot clock time at which the set expires.
+    /// Returns the boot clock time at which the assignments expire.
     pub fn expires_boot_ms(&self, lifetime_ms: u64) -> i64 {
         let remaining = lifetime_ms.saturating_sub(self.consumed_ms);
         self.boot_ms.saturating_add(i64::try_from(remaining).unwrap_or(i64::MAX))
@@ -73,10 +73,10 @@ fn file_error(path: &Path) -> impl FnOnce(io::Error) -> StoreError + '_ {
     |source| StoreError::File { path: path.to_owned(), source }
 }
 
-/// Saves a set, followed by its age.
+/// Saves the assignments, followed by their age.
 ///
 /// After a crash between the two writes, the saved age belongs to an older version and is ignored,
-/// so the new set gets its full lifetime.
+/// so the new assignments get their full lifetime.
 pub fn save(state_dir: &Path, assembled: &AssembledSet, age: &SetAge) -> Result<(), StoreError> {
     let dir = cache_dir(state_dir);
     durable::create_private_dir(&dir).map_err(file_error(&dir))?;
@@ -94,7 +94,7 @@ pub fn save(state_dir: &Path, assembled: &AssembledSet, age: &SetAge) -> Result<
     save_age(state_dir, age)
 }
 
-/// Deletes the cached set, including its monitors' secrets.
+/// Deletes the cached assignments, including their monitors' secrets.
 pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
     let dir = cache_dir(state_dir);
     match std::fs::remove_dir_all(&dir).and_then(|()| durable::sync_parent(&dir)) {
@@ -103,15 +103,15 @@ pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// Saves the age of the current set.
+/// Saves the age of the current assignments.
 pub fn save_age(state_dir: &Path, age: &SetAge) -> Result<(), StoreError> {
     let path = age_path(state_dir);
     let json = serde_json::to_vec(age).map_err(|_| StoreError::Corrupt)?;
     durable::replace(&path, &json).map_err(file_error(&path))
 }
 
-/// Loads and verifies the cached set, and computes its current age. Returns `None` if no set is
-/// cached.
+/// Loads and verifies the cached assignments, and computes their current age. Returns `None` if
+/// nothing is cached.
 pub fn load(
     state_dir: &Path,
     keys: Vec<VerifyingKey>,
@@ -130,8 +130,8 @@ pub fn load(
     let path = age_path(state_dir);
     let saved = durable::read(&path, limits::MAX_STATE_FILE_BYTES).map_err(file_error(&path))?;
     let saved: Option<SetAge> = saved.and_then(|json| serde_json::from_slice(&json).ok());
-    // A missing age means that the agent crashed just after saving the set, so treat the set as
-    // new.
+    // A missing age means that the agent crashed just after saving the assignments, so treat them
+    // as new.
     let age = match saved.filter(|age| age.version == set.version) {
         Some(age) => age.advanced_to(boot_id, boot_ms),
         None => SetAge::new(set.version, boot_id, boot_ms),

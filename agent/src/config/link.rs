@@ -17,7 +17,7 @@ pub struct Link {
     pub environment: ProxyVariables,
 }
 
-/// The transports that the link may use.
+/// The transports that the agent may use to reach the control plane.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Transport {

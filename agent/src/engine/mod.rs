@@ -46,11 +46,11 @@ use tracing::{error, info, warn};
 pub enum Input {
     /// A verified and saved assignment set, with its age.
     AssignmentSet(Arc<VerifiedSet>, SetAge),
-    /// A verified order for confirmation checks.
+    /// A verified request for confirmation checks.
     Confirmation(ConfirmationRound),
-    /// An order for a test run, and the channel for its result.
+    /// A request for a test run, and the channel for its result.
     Trial(Trial, mpsc::Sender<agent_frame::Body>),
-    /// A verified order for a traceroute, and the channel for its result.
+    /// A verified request for a traceroute, and the channel for its result.
     Trace(TraceOrder, mpsc::Sender<agent_frame::Body>),
     /// A round trip to the control plane. `sent_us` and `received_us` are boot clock times.
     ClockSample { sent_us: i64, received_us: i64, control_ms: i64 },
@@ -86,9 +86,10 @@ pub struct Engine<P: Prober> {
     active_set: Option<(set::ActiveSet, SetAge)>,
     checks: Arc<set::PreparedChecks<P>>,
     preparing: Option<set::PrepareTask<P>>,
-    /// The latest set that arrived while another set was being prepared.
+    /// The latest assignments that arrived while earlier assignments were still being prepared.
     next_set: Option<(Arc<VerifiedSet>, SetAge)>,
-    /// Confirmation orders deferred because their monitor may be in the set being prepared.
+    /// Confirmation requests that are deferred because their monitor may be among the assignments
+    /// being prepared.
     deferred_confirmations: Vec<ConfirmationRound>,
     /// Limits concurrent test runs.
     trial_permits: Arc<Semaphore>,
@@ -196,7 +197,8 @@ impl<P: Prober> Engine<P> {
         }
     }
 
-    /// Advances the schedule, unless the previous tick is still in progress.
+    /// Advances the schedule, unless some checks spawned by the previous call haven't been polled
+    /// yet.
     fn advance_schedule(&mut self, now: Now) {
         if self.tick.is_in_progress() {
             return;
@@ -211,7 +213,8 @@ impl<P: Prober> Engine<P> {
         self.schedule.handle_timeout(now);
     }
 
-    /// Returns `true` if checks are ready to start as soon as the current tick ends.
+    /// Returns `true` if more checks are ready to start as soon as the already spawned checks have
+    /// been polled.
     fn is_blocked(&self, now: Now) -> bool {
         let is_due = || self.schedule.next_wakeup().is_some_and(|at| at <= now.control_ms);
         self.schedule.is_throttled() || (self.tick.is_in_progress() && is_due())
@@ -266,8 +269,8 @@ impl<P: Prober> Engine<P> {
             .missed_slots_total
             .with_label_values(&[reason])
             .inc_by(missed.slot_count());
-        // Before clock synchronisation, slot numbers are relative to boot and meaningless to the
-        // control plane.
+        // Only report missed checks once the clock is synchronised. Before that, they are numbered
+        // from boot time, which means nothing to the control plane.
         if self.clock.is_synced() {
             self.batcher.handle_missed(missed, boot_ms);
         }
@@ -351,8 +354,8 @@ impl<P: Prober> Engine<P> {
         }
     }
 
-    /// Schedules a confirmation round. Orders are ignored until the clock is synchronised, because
-    /// their expiry can't be checked.
+    /// Schedules the requested confirmation checks. Requests are ignored until the clock is
+    /// synchronised, because their expiry can't be checked.
     fn handle_confirmation(&mut self, round: ConfirmationRound) {
         if !self.clock.is_synced() {
             return;

@@ -32,7 +32,7 @@ pub(super) struct ActiveSet {
     timings: Vec<SlotTiming>,
 }
 
-/// The slot timing of one monitor.
+/// When one monitor's checks are scheduled.
 #[derive(Debug, Clone)]
 struct SlotTiming {
     monitor: Uuid,
@@ -90,8 +90,8 @@ impl<P: Prober> PrepareTask<P> {
     }
 }
 
-/// Waits for preparation to finish, returning `None` if it failed. Never resolves if no set is
-/// being prepared.
+/// Waits for new assignments to be prepared, returning `None` if that failed. Never resolves if no
+/// assignments are being prepared.
 pub(super) async fn wait_for_prepared<P: Prober>(
     preparing: &mut Option<PrepareTask<P>>,
 ) -> Option<Box<PreparedSet<P>>> {
@@ -155,8 +155,8 @@ pub(super) fn prepare<P: Prober>(
 }
 
 impl<P: Prober> Engine<P> {
-    /// Starts preparing `set`. If another set is being prepared, queues `set` instead, replacing
-    /// any set that is already queued.
+    /// Starts preparing new assignments. If earlier assignments are still being prepared, queues
+    /// the new ones instead, replacing any that are already queued.
     pub(super) fn handle_assignment_set(&mut self, set: Arc<VerifiedSet>, age: SetAge) {
         self.context.status.link().region.clone_from(&set.region);
         if self.preparing.is_some() {
@@ -168,7 +168,7 @@ impl<P: Prober> Engine<P> {
         self.preparing = Some(PrepareTask::spawn(prober, checks, set, age));
     }
 
-    /// Applies a prepared set, then starts preparing the queued set, if any.
+    /// Applies the prepared assignments, then starts preparing the queued assignments, if any.
     pub(super) fn handle_set_prepared(&mut self, ready: Option<Box<PreparedSet<P>>>) {
         self.preparing = None;
         if let Some(ready) = ready {
@@ -187,7 +187,7 @@ impl<P: Prober> Engine<P> {
         deferred.into_iter().for_each(|round| self.handle_confirmation(round));
     }
 
-    /// Discards the active assignment set and any pending sets.
+    /// Discards the active assignments and any that are waiting to be applied.
     pub(super) fn clear_assignments(&mut self) {
         self.active_set = None;
         self.preparing = None;
@@ -200,7 +200,7 @@ impl<P: Prober> Engine<P> {
         self.context.metrics.assignments.set(0);
     }
 
-    /// Passes the active set to the schedule, using control plane time if the clock is
+    /// Passes the active assignments to the schedule, using control plane time if the clock is
     /// synchronised.
     pub(super) fn apply_set(&mut self) {
         let Some((set, age)) = &self.active_set else { return };
@@ -222,8 +222,8 @@ impl<P: Prober> Engine<P> {
             .advanced_to(self.context.boot_id, clock::boot_ms())
             .expires_boot_ms(set.lifetime_ms);
         info!(version, assignments = assignments.len(), "assignment set in force");
-        // Before clock synchronisation, end removed assignments immediately, because no successor
-        // continues their boot-relative slots.
+        // Until the clock is synchronised, stop unassigned monitors immediately, because no other
+        // agent can continue a schedule that is based on this host's boot time.
         let issued_ms = if is_synced { set.issued_ms } else { i64::MIN };
         self.schedule.set_assignments(assignments, issued_ms, expires_boot_ms, now);
         self.drain_effects(now);
@@ -239,8 +239,8 @@ impl<P: Prober> Engine<P> {
 
 /// Builds an assignment for the schedule.
 ///
-/// If the clock is not synchronised, slots are counted from boot with the same phase, and this
-/// agent runs all of them.
+/// If the clock is not synchronised, checks are numbered from boot time, at the same offset within
+/// their interval, and this agent runs all of them.
 fn to_schedule_assignment<C>(
     timing: &SlotTiming,
     check: C,

@@ -128,7 +128,8 @@ async fn checks_keep_running_while_large_set_is_prepared() {
     send(1, 0).await;
     wait_until("a check", || *prober.check_count.lock().expect("a number") > 0).await;
     send(2, NEW_MONITOR_COUNT).await;
-    // This set arrives while the previous set is being prepared, and removes half of its monitors.
+    // These assignments arrive while the previous ones are being prepared, and remove half of the
+    // monitors.
     send(3, NEW_MONITOR_COUNT / 2).await;
     wait_until("the last set is in force", || status.set_version.load(Relaxed) == 3).await;
 

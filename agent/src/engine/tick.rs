@@ -25,7 +25,8 @@ struct Shared {
     all_polled: Notify,
 }
 
-/// Held by a spawned check until its first poll. Dropping the guard also releases the tick.
+/// Held by a spawned check until its first poll. If the guard is dropped earlier, the scheduler
+/// also stops waiting for the check.
 #[derive(Debug)]
 pub(crate) struct SpawnGuard {
     shared: Arc<Shared>,

@@ -6,7 +6,7 @@ use hyperverge_protocol::wire::{TraceAnswer, TraceEnd, TraceOrder, agent_frame::
 use tokio::sync::mpsc;
 
 impl<P: Prober> Engine<P> {
-    /// Starts a traceroute. Every unexpired order gets a response, even if the traceroute can't
+    /// Starts a traceroute. Every unexpired request gets a response, even if the traceroute can't
     /// run.
     pub(super) fn handle_trace(&mut self, order: TraceOrder, reply_tx: mpsc::Sender<Body>) {
         if self.clock.is_synced() && self.now().control_ms >= order.expires_ms {

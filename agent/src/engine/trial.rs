@@ -14,7 +14,7 @@ use tokio::task::spawn_blocking;
 use tracing::warn;
 
 impl<P: Prober> Engine<P> {
-    /// Starts a test run. If too many are already running, the order is dropped and the control
+    /// Starts a test run. If too many are already running, the request is dropped and the control
     /// plane reports that it got no response.
     pub(super) fn handle_trial(&mut self, trial: Trial, reply_tx: mpsc::Sender<Body>) {
         let Trial { id, region, spec_json, traceparent, expires_ms, preview } = trial;

@@ -64,8 +64,8 @@ impl LinkTask {
         *search = Some(RouteSearch { stall, task: AbortOnDropHandle::new(task) });
     }
 
-    /// Applies an announcement of addresses and link keys, if it was signed for this agent by a
-    /// pinned key.
+    /// Applies the control plane's announcement of its addresses and TLS keys, if it was signed for
+    /// this agent by a pinned key.
     pub(super) async fn handle_addresses(
         &mut self,
         envelope: &Envelope,

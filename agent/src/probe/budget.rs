@@ -49,8 +49,9 @@ pub(super) struct Reservation<'a> {
 }
 
 impl Reservation<'_> {
-    /// Grows the reservation to at least `bytes`, in multiples of [`limits::BODY_BUDGET_GRANULARITY`]. Bodies
-    /// no larger than a sample are not counted.
+    /// Grows the reservation to at least `bytes`, in multiples of
+    /// [`limits::BODY_BUDGET_GRANULARITY`]. Small bodies, up to `MAX_SAMPLE_BYTES`, are not
+    /// counted.
     pub(super) fn grow_to(&mut self, bytes: usize) -> Result<(), Failure> {
         if bytes <= self.reserved || bytes <= MAX_SAMPLE_BYTES {
             return Ok(());

@@ -27,9 +27,9 @@ pub const MAX_BODY_PHASE_BYTES: u64 = 8 * 1024 * 1024;
 /// This is a quarter of the packaged systemd unit's 1 GiB `MemoryMax=`. The rest is left for 10,000
 /// monitors, their connections and the spool.
 pub const BODY_BUDGET_BYTES: usize = 256 * 1024 * 1024;
-/// Bytes of the body budget reserved for parsed JSON, per byte of a large body.
+/// Memory reserved for parsing a large JSON body, as a multiple of the body's size.
 pub const JSON_MEMORY_FACTOR: usize = 10;
-/// Granularity of reservations from the body budget, in bytes.
+/// Memory for response bodies is reserved in multiples of this many bytes.
 pub const BODY_BUDGET_GRANULARITY: usize = 16 * 1024;
 /// Maximum number of members in a gzip body. Even an empty member needs its own decoder. Servers
 /// normally send one member, and concatenated files have a few.
@@ -129,8 +129,8 @@ pub const MAX_CONNECTION_BYTES: u64 = 32 * 1024 * 1024;
 pub const MAX_CONVERSATION_BYTES: usize = 64 * 1024;
 /// Size of the read buffer for a TCP conversation.
 pub const READ_BUFFER_BYTES: usize = 2 * 1024;
-/// Budget for searching a conversation's responses, in steps of about 30 ns. Searches are throttled
-/// once it is spent, because a response may arrive in many small chunks.
+/// CPU budget for pattern matching on a TCP check's responses, in steps of about 30 ns. Searches
+/// are throttled once it is spent, because a response may arrive in many small chunks.
 pub const SEARCH_STEP_BUDGET: usize = 4 * 1024 * 1024;
 /// Maximum time to wait after the handshake for a server that requested a client certificate and
 /// has sent nothing since. Most servers respond to a close within one round trip.

@@ -389,8 +389,8 @@ impl PreparedMonitor {
             Err(failure) => failure.apply_to(&mut observation),
         }
 
-        // Keep headers only on failure. An inverted check can succeed with headers that its probe
-        // recorded as a failure.
+        // Keep response headers only if the check failed. With `invert`, a check can succeed even
+        // though the probe saw a failure and recorded the headers.
         let http = observation.details.as_mut().and_then(|details| details.http.as_mut());
         if let Some(http) = http
             && observation.outcome != Outcome::Fail

@@ -73,8 +73,8 @@ impl AddressRace {
         }
     }
 
-    /// Ends the race after a timeout. Returns `timeout`, unless an earlier failure is more
-    /// informative.
+    /// Ends the connection attempts after a timeout. Returns the `timeout` failure, unless an
+    /// earlier failure is more informative.
     pub(super) fn handle_timeout(&mut self, timeout: Failure) -> ConnectFailure {
         self.record_failure(timeout, self.last_address);
         self.take_failure()

@@ -145,8 +145,8 @@ impl Resolvers {
         Ok(query_name)
     }
 
-    /// Returns `true` if the servers answer a query for the root NS records, which needs no
-    /// upstream server. Concurrent test queries may be deduplicated.
+    /// Returns `true` if the name servers respond to a query for the root NS records, which they
+    /// can do without an upstream server. Concurrent test queries may be deduplicated.
     async fn send_test_query(&self) -> bool {
         match self.pool.shared_resolver().dual_stack.lookup(Name::root(), RecordType::NS).await {
             Ok(_) => true,
@@ -256,7 +256,7 @@ impl Resolve for SystemResolver {
 }
 
 /// Returns `true` if the failure could be caused by the host's name servers rather than by the
-/// name.
+/// domain being resolved.
 fn may_be_resolver_failure(reason: Reason) -> bool {
     matches!(reason, Reason::DnsServfail | Reason::DnsRefused)
 }
@@ -276,7 +276,8 @@ fn response_code(error: &NetError) -> Option<ResponseCode> {
 }
 
 /// Returns `true` if the addresses came from the hosts file, whose records have the maximum TTL. A
-/// server response with that TTL is merely left out of health tracking.
+/// real DNS response with that TTL also matches, which only means that it isn't recorded as a sign
+/// of a healthy name server.
 fn is_from_hosts_file(ips: &LookupIp) -> bool {
     ips.as_lookup().answers().iter().all(|record| record.ttl == MAX_TTL)
 }

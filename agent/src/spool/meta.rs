@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The sequence counters for one lane.
+/// The sequence counters for one queue of batches (live or backlog).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct LaneMeta {
     /// Lower bound for the next sequence number.

@@ -40,7 +40,7 @@ pub struct SpoolError {
     source: io::Error,
 }
 
-/// A request to number, sign and persist draft batches.
+/// A request to assign sequence numbers to draft batches, sign them and write them to disk.
 #[derive(Debug)]
 pub struct SealRequest {
     pub drafts: VecDeque<DraftBatch>,
@@ -52,7 +52,8 @@ pub struct SealRequest {
 /// The result of a [`SealRequest`].
 #[derive(Debug, Default)]
 pub struct SealReport {
-    /// Slots whose rows could not be sealed. A later batch reports them as missed.
+    /// Scheduled checks whose results could not be written to disk. A later batch reports them as
+    /// missed.
     pub missed: Vec<MissedRange>,
 }
 
@@ -69,13 +70,14 @@ pub struct BatchAcknowledgement {
 /// The changes made to align the spool's sequence numbers with the control plane's.
 #[derive(Debug, Default)]
 pub struct Reconciliation {
-    /// Lanes that skipped ahead, each with its new next sequence number.
+    /// Each queue (live or backlog) whose sequence number jumped forward, with its new next number.
     pub skipped_to: Vec<(Lane, u64)>,
     /// Empty batches that were created to replace lost batches.
     pub replacements: Vec<(Lane, u64)>,
 }
 
-/// The next sequence number in each lane. All lower numbers have been sealed.
+/// The next sequence number of the live and backlog queues. All batches with lower numbers have
+/// been written to disk.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct SequenceNumbers {
     pub live: u64,
@@ -177,8 +179,8 @@ impl Spool {
         Ok((Self { commands, next_numbers, is_connected }, contents))
     }
 
-    /// Queues `request` for sealing. If the writer is busy or has stopped, the request is handed
-    /// back so that it can be retried.
+    /// Queues the batches in `request` to be signed and written to disk. If the writer is busy or
+    /// has stopped, the request is returned so that it can be retried.
     pub fn seal(&self, request: SealRequest) -> Result<oneshot::Receiver<SealReport>, SealRequest> {
         let (reply, receiver) = oneshot::channel();
         match self.commands.try_send(Command::Seal(request, reply)) {
@@ -192,8 +194,8 @@ impl Spool {
 
     /// Marks a batch as stored by the control plane.
     pub async fn acknowledge(&self, acknowledged: BatchAcknowledgement) {
-        // It is safe to lose this if the writer has stopped, because the batch is resent and
-        // acknowledged again after a restart.
+        // The acknowledgement can safely be lost if the writer has stopped, because the batch is
+        // resent and acknowledged again after a restart.
         let _result = self.commands.send(Command::Acknowledge(acknowledged)).await;
     }
 
@@ -214,12 +216,13 @@ impl Spool {
         receiver.await.unwrap_or_default()
     }
 
-    /// Returns a receiver for the next sequence numbers, which advance as batches are sealed.
+    /// Returns a receiver for the next sequence numbers, which advance as batches are written.
     pub fn watch_numbers(&self) -> watch::Receiver<SequenceNumbers> {
         self.next_numbers.clone()
     }
 
-    /// Sets whether a session is established, which determines the lane for new batches.
+    /// Sets whether the agent is connected, which determines whether new batches go to the live or
+    /// backlog queue.
     pub fn set_connected(&self, established: bool) {
         self.is_connected.store(established, Ordering::Relaxed);
     }

@@ -21,7 +21,7 @@ const RECORD_MARKER: &[u8; 4] = b"HVR1";
 const HEADER_BYTES: usize = 12;
 const METADATA_BYTES: usize = 1 + 8 + 4 + 8 + 8 + 1 + 8;
 
-/// A sealed batch, with metadata that can be read without decoding the batch.
+/// A signed batch as stored on disk, with metadata that can be read without decoding the batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Record {
     pub(super) lane: Lane,

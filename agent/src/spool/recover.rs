@@ -1,11 +1,11 @@
 //! Recovers the spool's state from disk at startup.
 //!
-//! Unacknowledged batches are queued again, and each lane resumes after the highest sequence number
-//! in the segments or `meta.json`.
+//! Unacknowledged batches are queued again, and the live and backlog queues each resume after their
+//! highest sequence number in the segments or `meta.json`.
 //!
-//! If the spool was deleted but the key was kept, the sequence numbers are unknown. Nothing is then
-//! sealed until the control plane provides them, because reusing a number would look like
-//! impersonation of the agent.
+//! If the spool was deleted but the key was kept, the sequence numbers are unknown. No batches are
+//! then written until the control plane provides the numbers, because reusing a number would look
+//! like impersonation of the agent.
 
 use super::meta::Meta;
 use super::record::{self, Record};
@@ -63,8 +63,9 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<RecoveredSt
                 spool.handle_complete_through(complete_through_ms, record.sealed_ms);
             }
 
-            // Keep only records with rows after `complete_through`, which never decreases. If the
-            // clock was set back, the slots of earlier rows have either passed or will run again.
+            // Keep only records with results scheduled after the `complete_through_ms` watermark,
+            // which never decreases. If the clock was set back, earlier checks are either in the
+            // past or will run again.
             let complete_through_ms = spool.complete_through_ms().unwrap_or(i64::MIN);
             recent_records.retain(|retained| retained.max_due_ms > complete_through_ms);
             if record.max_due_ms > complete_through_ms {
@@ -81,7 +82,8 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<RecoveredSt
     Ok(RecoveredState { spool, resume, numbers_known, corrupt_count, last_segment })
 }
 
-/// Builds the scheduler's resume state, which identifies the slots that already have results.
+/// Builds the scheduler's resume state, which identifies the scheduled checks that already have
+/// results.
 fn resume_state(spool: &Spool, recent_records: &[Record]) -> ResumeState {
     let complete_through_ms = spool.complete_through_ms();
     let mut resume = ResumeState { complete_through_ms, ..ResumeState::default() };
@@ -90,7 +92,7 @@ fn resume_state(spool: &Spool, recent_records: &[Record]) -> ResumeState {
         if batch.undated {
             continue;
         }
-        // Skip confirmation checks, which don't occupy a slot.
+        // Skip confirmation checks, which aren't part of the regular schedule.
         for row in batch.rows.iter().filter(|row| row.burst_id.is_empty()) {
             if Some(row.due_us / 1_000) > complete_through_ms
                 && let Ok(monitor) = Uuid::from_slice(&row.monitor_id)
@@ -162,7 +164,7 @@ fn load_segment(dir: &Path, id: u64) -> io::Result<record::Segment> {
     Ok(segment)
 }
 
-/// Returns the number of unacknowledged batches in all lanes, for logging.
+/// Returns the total number of unacknowledged batches, for logging.
 pub(super) fn pending_count(spool: &Spool) -> usize {
     Lane::ALL.into_iter().map(|lane| spool.unacked_count(lane)).sum()
 }

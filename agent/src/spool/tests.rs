@@ -163,11 +163,13 @@ async fn dropped_draft_does_not_advance_completion_watermark() {
     let sealed = decode(spool.read(Lane::Backlog, 2).await.expect("held"));
     assert_eq!((sealed.rows.len(), sealed.complete_through_ms), (1, None));
 
-    // No batch is sealed if it would be empty without `complete_through_ms`.
+    // The second draft contains only `complete_through_ms`, which is cleared when the first is
+    // dropped, so no batch is written.
     seal_all(&spool, [large, draft(vec![], Some(5_000))].into()).await;
     assert_eq!(spool.watch_numbers().borrow().backlog, 3);
 
-    // The next request reports the dropped slots, so it can advance `complete_through_ms`.
+    // The next request reports the dropped checks as missed, so it can advance
+    // `complete_through_ms`.
     seal(&spool, vec![], Some(6_000)).await;
     spool.shut_down().await;
     let (_, contents, _) = open(dir.path(), limits);
@@ -189,8 +191,8 @@ async fn backlog_overflow_does_not_advance_completion_watermark() {
     let numbers = *spool.watch_numbers().borrow();
     assert!(numbers.backlog > 10, "most of it is backlog: {numbers:?}");
 
-    // The last draft uses the live lane despite the backlog, but its `complete_through_ms` only
-    // covers batches sealed before the overflow.
+    // The last draft goes to the live queue, but its `complete_through_ms` only covers batches
+    // written before that queue overflowed into the backlog.
     let last = decode(spool.read(Lane::Live, numbers.live - 1).await.expect("held"));
     assert_eq!((last.rows[0].slot, last.complete_through_ms), (21, Some(500)));
 }

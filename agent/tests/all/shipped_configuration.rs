@@ -5,8 +5,8 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const PACKAGED_CONFIG: &str = include_str!("../../../packaging/config/agent.toml");
-/// The configuration files released with formats 1 to 4. Existing installations use edited copies
-/// of these.
+/// The `agent.toml` files shipped in earlier releases (formats 1 to 4). Existing installations use
+/// edited copies of these files.
 const RELEASED_CONFIGS: [&str; 4] = [
     include_str!("../../../testing/scenarios/released/agent.toml"),
     include_str!("../../../testing/scenarios/released/format-2/agent.toml"),

@@ -1,7 +1,7 @@
 //! Tests the engine under several times more load than its threads can handle.
 //!
-//! Excess checks must be shed evenly before they start, and every slot must be accounted for.
-//! Checks that do run must still report correct outcomes and timings.
+//! Excess checks must be skipped before they start, evenly across monitors, and every scheduled
+//! check must be accounted for. Checks that do run must still report correct outcomes and timings.
 
 use hyperverge_agent::assignments::store::SetAge;
 use hyperverge_agent::assignments::{VerifiedAssignment, VerifiedSet};
@@ -88,7 +88,7 @@ fn delay(time: Duration) {
     std::thread::sleep(time);
 }
 
-/// Builds an assignment set in which each monitor's first slot is due within one interval of
+/// Builds the agent's assignments, with each monitor's first check due within one interval of
 /// `start_ms`.
 fn assignment_set(address: SocketAddr, start_ms: i64) -> VerifiedSet {
     let assignments = (0..MONITOR_COUNT).map(|index| {
@@ -206,7 +206,7 @@ impl OverloadRun {
         assert_eq!(check_counts.len() as u128, MONITOR_COUNT);
         assert!(spread <= Some(2), "monitors by how often they had their turn: {histogram:?}");
 
-        // Excess checks must wait in the queue, where they can still be shed, rather than being
+        // Excess checks must wait in the queue, where they can still be skipped, rather than being
         // started.
         let max_in_flight = self.max_in_flight;
         assert!(
@@ -215,7 +215,7 @@ impl OverloadRun {
         );
     }
 
-    /// Asserts that every due slot was either checked or reported as missed, exactly once.
+    /// Asserts that every scheduled check either ran or was reported as missed, exactly once.
     fn assert_all_slots_reported(&self) {
         let mut report_counts: BTreeMap<(u128, i64), u32> = BTreeMap::new();
         let mut completed = 0;

@@ -297,7 +297,7 @@ impl Client {
     }
 
     /// Returns the current access token, first obtaining a new one if there is none or if it equals
-    /// `expired`.
+    /// `expired_token`.
     async fn access_token(&self, expired: Option<&str>) -> Result<String, ClientError> {
         let (login, cached) = match &self.auth {
             AuthMethod::Password(login, cached) => (login, cached),

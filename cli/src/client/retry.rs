@@ -15,12 +15,12 @@ pub(crate) struct RetryPolicy {
 }
 
 impl RetryPolicy {
-    /// Waits out the general rate limit only. Longer delays come from other limits, such as the
-    /// limit on failed sign-ins.
+    /// Retries only the short delays of the general API rate limit. Longer delays come from other
+    /// limits, such as the limit on failed sign-ins.
     pub(crate) const DEFAULT: Self =
         Self { max_delay: Duration::from_secs(10), max_total_delay: Duration::from_secs(60) };
-    /// Waits out the per-minute limit on test runs, because a deployment gate that gave up would
-    /// roll back a good release.
+    /// Retries long enough to outlast the per-minute limit on `hyperverge test`, because giving up
+    /// would make a deployment pipeline roll back a good release.
     pub(crate) const DEPLOYMENT_GATE: Self =
         Self { max_delay: Duration::from_secs(60), max_total_delay: Duration::from_secs(300) };
 }

@@ -32,7 +32,7 @@ use serde_json::Value;
 pub(super) struct ValidationErrors {
     /// Errors for fields that are unknown, missing or can't be parsed.
     pub(super) structural: Vec<FieldProblem>,
-    /// The structural errors, plus errors for values that violate a rule.
+    /// The parse errors, plus errors for values that fail validation.
     pub(super) all: Vec<FieldProblem>,
 }
 

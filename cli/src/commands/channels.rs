@@ -146,7 +146,7 @@ async fn channel_path(channel: &ResourceArg) -> Result<String> {
 }
 
 /// Builds the PATCH body. The API replaces `config` and `templates` entirely, so their unchanged
-/// fields are copied from `current`.
+/// fields are copied from `current_channel`.
 fn build_patch(current: &Value, assignments: &[String]) -> Result<Value> {
     let mut body = json!({ "revision": current["revision"] });
     for section in ["config", "templates"] {

@@ -80,8 +80,8 @@ fn format_candidate<R: Resource>(item: &R) -> String {
     format!("  {id}  {}", cells.join("  "))
 }
 
-/// Returns the IDs of the resources that match `query`. Resources that have ended only match by
-/// name if no active resource does.
+/// Returns the IDs of the resources that match `query`. Revoked, expired or resolved resources only
+/// match by name if no active resource does.
 fn matching_ids<R: Resource>(items: &[R], query: &str) -> Vec<String> {
     let has_id = |item: &&R| item.id() == query;
     let has_name = |item: &&R| item.name().eq_ignore_ascii_case(query);

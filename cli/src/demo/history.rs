@@ -26,8 +26,9 @@ struct IntervalStage {
     interval: Span,
 }
 
-/// Check intervals over time. Every generated check slows startup, so older history is only as
-/// dense as its charts need. The last stage only applies to `checkout`.
+/// Check intervals for each period of the generated history. Every generated check slows startup,
+/// so older periods have only as many checks as their charts need. The last interval only applies
+/// to the `checkout` monitor.
 const INTERVAL_STAGES: [IntervalStage; 3] = [
     IntervalStage { starts_ago: HISTORY_LENGTH, interval: minutes(20) },
     IntervalStage { starts_ago: minutes(26 * MINUTES_PER_HOUR), interval: minutes(2) },
@@ -86,7 +87,8 @@ fn stages(service: Service) -> &'static [IntervalStage] {
     if service.name == CHECKOUT { &INTERVAL_STAGES } else { &INTERVAL_STAGES[..2] }
 }
 
-/// Creates the monitors, then updates their intervals once for each later stage.
+/// Creates the monitors, then updates their check intervals once for each later entry in
+/// `INTERVAL_STAGES`.
 pub(super) async fn create_monitors(client: &Client, target: &Target) -> Result<()> {
     for stage in 0..INTERVAL_STAGES.len() {
         let monitor = |service: Service| {

@@ -22,11 +22,11 @@ const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time allowed for an incident to reflect a change in the target. This covers two checks at
 /// 2-second intervals, with a margin for slow machines.
 const DETECTION_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time allowed for a notification to arrive after the target changes, including the 5-second group
-/// wait.
+/// Time allowed for a notification to arrive after the target changes, including the 5-second delay
+/// for grouping alerts.
 const NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(45);
 /// Number of results per region to wait for when asserting that no notification is sent. At 2
-/// seconds each, they outlast the 5-second group wait.
+/// seconds each, they outlast the 5-second delay for grouping alerts.
 const RESULTS_WITHOUT_NOTIFICATION: usize = 5;
 const ON_CALL_CHANNELS: [DemoChannel; 2] = [DemoChannel::Webhook, DemoChannel::Email];
 

@@ -54,8 +54,8 @@ impl<'a> Synchroniser<'a> {
             self.apply_batch(batch.to_vec(), &mut report).await?;
         }
 
-        // Don't retire anything if a new monitor was rejected, because it may be an existing
-        // monitor under a new name.
+        // Don't pause or delete any monitor if a new one was rejected, because the rejected monitor
+        // may be an existing one under a new name.
         let existing: BTreeSet<_> =
             stored.iter().map(|monitor| &monitor.spec.name).chain(&report.created).collect();
         let is_ambiguous = plan.has_unnamed_target

@@ -100,7 +100,8 @@ fn to_candidate(
     match Kind::from_resource(&spec) {
         Some(Kind::Monitor) => {}
         Some(_) => return Ok(None),
-        // An unknown kind may be a misspelt `Monitor`, and the gate must not pass by skipping it.
+        // Reject unknown kinds, because skipping a misspelt `Monitor` could let the test pass by
+        // mistake.
         None => bail!("{location}: kind {}", Kind::unknown_kind_message()),
     }
 

@@ -41,7 +41,7 @@ pub struct Options {
     /// Repeat the checks for this long, such as 5m. The test stops at the first failure.
     #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     duration: Option<Duration>,
-    /// Delay between rounds when using --for.
+    /// Delay between repeated test runs when using --for.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "10s", requires = "duration")]
     every: Duration,
     /// Write the results to this file, as JUnit XML.
@@ -141,7 +141,8 @@ async fn run_round(
     Ok(report.passed)
 }
 
-/// Runs rounds until one fails or `duration` elapses. A final round starts when `duration` elapses.
+/// Repeats the test until it fails or `duration` elapses. One final run starts when `duration`
+/// elapses.
 async fn repeat_rounds(
     duration: Option<Duration>,
     delay: Duration,

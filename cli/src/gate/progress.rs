@@ -11,8 +11,8 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Prints a result that is about to be added to `report`. After the first round, only failures
-    /// are printed.
+    /// Prints a result that is about to be added to `report`. When the test repeats, later runs
+    /// print only failures.
     pub(super) fn print_result(self, report: &Report, total: usize, item: &TestedMonitor) {
         if report.rounds > 1 && TestStatus::from_result(item) != TestStatus::Failed {
             return;

@@ -10,7 +10,7 @@ use serde::Serialize;
 pub(super) struct Report {
     pub(super) passed: bool,
     pub(super) rounds: u32,
-    /// The results of the last round.
+    /// The results of the most recent run of the selected monitors.
     pub(super) items: Vec<TestedMonitor>,
 }
 

@@ -30,7 +30,7 @@ pub(super) struct Options {
     file: Vec<PathBuf>,
 }
 
-/// The monitors to test, which are the same in every round.
+/// The monitors to test, which stay the same each time the test repeats.
 #[derive(Debug, Default)]
 pub(super) struct Selection {
     pub(super) requests: Vec<NewTest>,

@@ -23,10 +23,11 @@ pub(super) fn fingerprints(resource: &Value) -> String {
     entries.collect::<Vec<_>>().join(" ")
 }
 
-/// Merges `new` into `current`, using the previous import's [`fingerprints`] to detect edits.
+/// Merges `imported_resource` into `local_resource`, using the previous import's [`fingerprints`]
+/// to detect manual edits.
 ///
-/// Without fingerprints, `new` takes precedence, and only fields added outside `http` are treated
-/// as edits.
+/// Without fingerprints, the imported values take precedence, and only fields added outside `http`
+/// are treated as edits.
 pub(super) fn merge(base_fingerprints: Option<&str>, current: &Value, new: &Value) -> MergeResult {
     let base: BTreeMap<&str, &str> = base_fingerprints
         .unwrap_or_default()

@@ -119,7 +119,7 @@ impl ImportState {
     }
 
     /// Records the API's current title and servers. Fails if the document looks like a different
-    /// API, or adds a server that isn't in `confirmed`.
+    /// API, or adds a server that isn't in `confirmed_urls`.
     pub(super) fn update_identity(
         &mut self,
         api: ApiIdentity,

@@ -11,8 +11,8 @@ pub(super) fn parse_resource(text: &str) -> Option<Value> {
     fields.is_object().then_some(fields)
 }
 
-/// Updates the YAML in `old` to match `fields`. Only changed sections are rewritten, and their
-/// comments are moved above them.
+/// Updates `old_yaml` to match `fields`. Only changed sections are rewritten, and any comments
+/// inside a rewritten section are moved above it.
 pub(super) fn rewrite(old: &str, fields: &Value) -> String {
     let old_fields = parse_resource(old).unwrap_or_default();
     if old_fields == *fields {

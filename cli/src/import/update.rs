@@ -28,7 +28,8 @@ pub(super) fn plan_files(
     let names: BTreeSet<String> = monitors.iter().map(|monitor| monitor.name.clone()).collect();
     let unmatched = previous.iter().filter(|(name, _)| !names.contains(*name));
     let origins: BTreeSet<String> = monitors.iter().map(|monitor| monitor.origin.clone()).collect();
-    // Detect renamed monitors by their origin or, failing that, by their request.
+    // Detect a renamed monitor by the source operation it was generated from or, failing that, by
+    // the request it sends.
     let rename_key = |monitor: &GeneratedMonitor| {
         if origins.contains(&monitor.origin) {
             monitor.origin.clone()
@@ -176,8 +177,8 @@ fn pause_removed(dir: &Path, name: &str, generated: &mut GeneratedMonitor) -> Op
     let old = std::fs::read_to_string(OutputFile::path(dir, name)).ok()?;
     let mut fields = text::parse_resource(&old).filter(|fields| fields["enabled"] != false)?;
     fields["enabled"] = json!(false);
-    // Record the pause as generated rather than as a manual edit, so that it is undone if the
-    // operation reappears.
+    // Record `enabled: false` as set by the import rather than by the user, so that the monitor
+    // resumes if its operation reappears in the source document.
     generated.field_hashes += &format!(" {}", fingerprints(&json!({ "enabled": false })));
     stderr_line(&format!(
         "removed: {name}: {} is not imported any more. It is paused; delete its file",

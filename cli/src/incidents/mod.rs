@@ -1,5 +1,5 @@
-//! The `hyperverge incidents` commands. Each module implements one command, along with its inverse
-//! if it has one.
+//! The `hyperverge incidents` commands, with one module per command or pair of commands (such as
+//! `ack` and `unack`).
 
 mod ack;
 mod comment;
@@ -25,7 +25,7 @@ pub enum Command {
     List(list::Options),
     /// Show an incident.
     Show(IncidentArgs),
-    /// List every decision about an incident, in order.
+    /// List an incident's events in chronological order.
     Timeline(IncidentArgs),
     /// Acknowledge an incident to show that you are working on it.
     Ack(IncidentArgs),

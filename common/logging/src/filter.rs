@@ -35,7 +35,7 @@ const LEVEL_ALIASES: [(&str, &str); 9] = [
     ("silly", "trace"),
 ];
 
-/// An invalid log level. The message is written to follow the setting's name.
+/// An invalid log level. The error message is meant to be appended to the setting's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("must be error, warn, info, debug or trace, or directives such as info,quinn=debug")]
 pub struct LevelError;

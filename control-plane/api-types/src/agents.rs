@@ -95,10 +95,11 @@ pub struct Region {
     pub id: Uuid,
     pub name: String,
     pub created_at: Timestamp,
-    /// When the region's first agent enrolled. From then on, the region is included in `*` unless
-    /// it is private.
+    /// When the region's first agent enrolled. From then on, the `*` region wildcard includes the
+    /// region, unless it is private.
     pub first_agent_at: Option<Timestamp>,
-    /// Whether the region is excluded from `*`, so that it only runs monitors that list it by name.
+    /// Whether the region is excluded from the `*` wildcard, so that it only runs monitors that
+    /// list it by name.
     #[serde(default)]
     pub private: bool,
     /// The number of agents in the region, excluding revoked agents.
@@ -114,7 +115,7 @@ pub struct RegionPatch {
     #[serde(default, deserialize_with = "slugs", skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<inputs::Slug>, example = "eu-west"))]
     pub name: Option<String>,
-    /// Whether to exclude the region from `*`.
+    /// Whether to exclude the region from the `*` wildcard in a monitor's `regions`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub private: Option<bool>,
 }

@@ -50,7 +50,8 @@ auditable! {
     }
 }
 
-// These are flattened into the responses above, so their fields need the same check.
+// These types are flattened into audited responses, so their fields must also be listed
+// exhaustively.
 auditable!(CorrectedSpan { id, kind, starts_at, ends_at, reason });
 auditable! {
     Suppression {

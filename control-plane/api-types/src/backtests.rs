@@ -134,8 +134,9 @@ pub struct BacktestComparison {
     pub saved: usize,
     /// The number of notifications sent only by the proposed policy.
     pub new: usize,
-    /// The number of notifications that the proposed policy drops even though every region with
-    /// data failed or a user acknowledged the incident.
+    /// The number of important notifications that the proposed policy would not have sent. A
+    /// notification is important if every region with data failed or a user acknowledged the
+    /// incident.
     pub missed: usize,
     pub items: Vec<BacktestDifference>,
 }

@@ -16,10 +16,10 @@ pub struct CheckResult {
     pub revision: i64,
     /// The sequence number of the interval for which the check was scheduled.
     pub slot: i64,
-    /// The ID of the confirmation round. Null for a scheduled check.
+    /// Identifies the batch of extra checks run to confirm a failure. Null for a scheduled check.
     pub burst_id: Option<Uuid>,
-    /// The one-based position of a confirmation check within its round and region, or 0 for a
-    /// scheduled check.
+    /// The one-based index among the extra checks that this region ran to confirm a failure, or 0
+    /// for a scheduled check.
     pub burst_index: i64,
     /// When the check was scheduled to run, according to the control plane's clock.
     pub due_at: Timestamp,

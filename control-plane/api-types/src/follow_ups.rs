@@ -1,4 +1,4 @@
-//! Upcoming escalations, reminders and flap resolution for open incidents.
+//! Upcoming escalations and reminders for open incidents, and the state of flapping incidents.
 
 use crate::{ActiveSuppression, Timestamp};
 use hyperverge_protocol::duration::Span;
@@ -19,8 +19,8 @@ pub struct Flapping {
     pub resolves_at: Option<Timestamp>,
 }
 
-/// The next notifications due for an incident and any group that it leads, assuming that nothing
-/// changes.
+/// The next notifications due for an incident, and for any group in which it is the primary
+/// incident, assuming that nothing changes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentFollowUps {

@@ -30,7 +30,8 @@ pub struct Incident {
     pub summary: String,
     /// The state of each region when the incident last changed.
     pub regions: Vec<IncidentRegion>,
-    /// When the quorum was reached or, if it has not been, when the first region failed.
+    /// When enough regions were failing to reach the quorum. If the quorum was never reached, when
+    /// the first region failed.
     pub started_at: Timestamp,
     /// When HyperVerge opened the incident.
     pub opened_at: Timestamp,
@@ -55,7 +56,7 @@ pub struct Incident {
     pub delivery_error: Option<String>,
     /// The incident's group, if it shares a cause with other incidents.
     pub group: Option<GroupReference>,
-    /// Whether a notification that the quorum was reached has been delivered.
+    /// Whether users have been notified that enough regions are failing to reach the quorum.
     pub paged: bool,
     /// Whether any notification about the incident has been delivered, including warnings.
     #[serde(default)]

@@ -66,9 +66,10 @@ pub struct ObjectiveState {
 pub struct ErrorBudget {
     #[cfg_attr(feature = "openapi", schema(value_type = ObjectiveStatus))]
     pub status: OpenEnum<ObjectiveStatus>,
-    /// The fraction of good time, from 0 to 1, rounded down. Null if there is no data.
+    /// The fraction of time for which the SLO was met, from 0 to 1, rounded down. Null if there is
+    /// no data.
     pub achieved: Option<f64>,
-    /// The fraction of good time before manual corrections.
+    /// The value of `achieved` before manual corrections.
     pub measured: Option<f64>,
     /// The fraction of the budget remaining. A negative value means that the SLO was missed. Null
     /// if there is no data.
@@ -77,7 +78,7 @@ pub struct ErrorBudget {
     pub allowed_seconds: f64,
     pub bad_seconds: f64,
     pub good_seconds: f64,
-    /// Time without data, which is neither good nor bad.
+    /// Time without data, which counts neither for nor against the SLO.
     pub unknown_seconds: f64,
 }
 

@@ -41,7 +41,7 @@ pub struct Hop {
     /// The hop's IP address. Null if the hop did not respond, or if the agent's `[egress]` policy
     /// hides the address.
     pub address: Option<String>,
-    /// The round-trip time in milliseconds, or null if the hop did not respond. This does not imply
-    /// packet loss, because many routers forward packets without ever responding.
+    /// The round-trip time in milliseconds, or null if the hop did not respond. A missing response
+    /// does not imply packet loss, because many routers forward packets without ever responding.
     pub round_trip_ms: Option<f64>,
 }

@@ -18,7 +18,8 @@ use uuid::Uuid;
 pub struct Silence {
     /// The reason for the silence.
     pub comment: String,
-    /// An incident that is silenced in addition to `matchers`, along with any group that it leads.
+    /// An incident to silence in addition to those selected by `matchers`. If it is the primary
+    /// incident of a group, the whole group is silenced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incident_id: Option<Uuid>,
     #[serde(flatten)]
@@ -37,8 +38,9 @@ pub struct NewSilence {
     /// The monitors to silence. Required unless `incident_id` is set.
     #[serde(default)]
     pub matchers: Matchers,
-    /// An incident of any type to silence, along with any group that it leads. If `matchers` is
-    /// omitted, later incidents of the same monitor are silenced too.
+    /// An incident of any type to silence. If it is the primary incident of a group, the whole
+    /// group is silenced. If `matchers` is omitted, later incidents of the same monitor are
+    /// silenced too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(example = json!(null)))]
     pub incident_id: Option<Uuid>,

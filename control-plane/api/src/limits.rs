@@ -110,13 +110,14 @@ pub const TRIAL_GRACE_PERIOD: Duration = Duration::from_secs(3);
 pub const TRIAL_POLL_INTERVAL: Duration = Duration::from_millis(40);
 /// Maximum number of results loaded to explain a monitor's state at a point in time.
 pub const MAX_EXPLAIN_RESULTS: usize = 50_000;
-/// Maximum number of missed slot ranges loaded to explain a monitor's state at a point in time.
+/// Maximum number of ranges of missed checks loaded to explain a monitor's state at a point in
+/// time.
 pub const MAX_EXPLAIN_MISSED_RANGES: i64 = 5_000;
 
-/// Soft limit on the series per page of a region comparison. The page ends after the monitor that
-/// reaches it.
+/// Soft limit on the number of (monitor, region) pairs per page of a region comparison. The page
+/// ends after the monitor that reaches the limit.
 pub const COMPARISON_SERIES_PER_PAGE: usize = 400;
-/// Maximum number of slowdowns returned per series.
+/// Maximum number of slowdowns returned per monitor and region.
 pub const MAX_LISTED_SLOWDOWNS: i64 = 20;
 /// Regional differences are reloaded on every request if they affect at most this many monitors.
 pub const DIFFERENCE_CACHE_THRESHOLD: usize = 100;

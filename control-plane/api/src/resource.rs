@@ -162,7 +162,7 @@ pub(super) async fn create<V: CrudResource>(
     Ok(response)
 }
 
-/// Applies a resource from a configuration file, updating the `existing` row or creating a new one.
+/// Applies a resource from a configuration file, updating `existing_row` or creating a new row.
 pub(super) async fn upsert<V: CrudResource>(
     (tx, caller): (&mut Tx, Caller),
     name: String,

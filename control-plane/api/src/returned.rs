@@ -46,6 +46,7 @@ pub const ROUTE: RequestShape = RequestShape {
     read_only_fields: &["source", "created_at", "updated_at"],
     normalise: no_normalisation,
 };
+/// The request shape shared by SLOs and report schedules.
 pub const DEFINITION: RequestShape = RequestShape {
     schema_names: &["NewObjective", "NewReportSchedule"],
     read_only_fields: &["source", "created_at", "updated_at", "state"],

@@ -21,7 +21,7 @@ pub fn new_id<I: Id>() -> I {
     I::from_uuid(Uuid::now_v7())
 }
 
-/// Returns the current wall-clock time, relative to the Unix epoch.
+/// Returns the current wall-clock time.
 ///
 /// Only use this for times that external systems read, such as those in tokens, certificates and
 /// emails.

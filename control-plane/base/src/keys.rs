@@ -91,8 +91,8 @@ impl Keys {
         Self::new(rings)
     }
 
-    /// Updates the loaded keys to match the fingerprints and states in `known`, taking any missing
-    /// keys from `extra`. Unlisted keys are dropped.
+    /// Updates the loaded keys to match the fingerprints and states in `key_records`, taking any
+    /// missing keys from `fallback_keys`. Unlisted keys are dropped.
     ///
     /// If a required key is unavailable, returns that key as the error and changes nothing.
     pub fn reconcile<'k>(

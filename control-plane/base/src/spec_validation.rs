@@ -17,7 +17,7 @@ use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::PemObject;
 
 /// Returns a validation error for each unusable value in `spec`, ignoring values that are unchanged
-/// from `stored`.
+/// from `stored_spec`.
 pub fn validate(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
     let client_identity = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
     let mut errors = heartbeat::validate_schedule(spec);

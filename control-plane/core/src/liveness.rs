@@ -1,11 +1,11 @@
 //! Decides which agents and regions are offline.
 //!
 //! An agent is marked as lost after [`Settings::missed_heartbeats`] missed heartbeats. No agent is
-//! marked as lost while no gateway is running (see [`listening_since`]), or for
-//! [`Settings::grace`] after startup, a pause or a database outage.
+//! marked as lost while no gateway is running (see [`listening_since`]), or for [`Settings::grace`]
+//! after startup, a pause or a database outage.
 //!
 //! A region is offline once all of its agents are lost or quarantined, and none has been online for
-//! [`Settings::region_offline_ms`]. It then gets a single incident of its own, rather than one per
+//! [`Settings::region_offline`]. It then gets a single incident of its own, rather than one per
 //! target. The delay gives agents time to fail over, so that a region stays online when one control
 //! plane replica stops.
 
@@ -33,7 +33,7 @@ pub struct GatewayRun {
 /// Returns the time since which at least one gateway has been running continuously, or `now` if
 /// none is running. Runs only count as continuous if they overlap.
 pub fn listening_since(runs: &[GatewayRun], now: Timestamp) -> Timestamp {
-    // Ignore runs in the future, which mean that the clock has moved backwards.
+    // Ignore gateway activity dated in the future, which means that the clock has moved backwards.
     let valid_runs =
         || runs.iter().filter(|run| run.heard_at <= now.saturating_add(GATEWAY_TIMEOUT));
     let active = valid_runs().filter(|run| now.saturating_since(run.heard_at) <= GATEWAY_TIMEOUT);
@@ -103,7 +103,7 @@ pub struct Agent {
     #[serde(default)]
     pub is_draining: bool,
     /// An ephemeral agent can go offline without a notification if its region has another agent,
-    /// and is then revoked after [`EPHEMERAL_AGENT_TTL_MS`].
+    /// and is then revoked after [`EPHEMERAL_AGENT_TTL`].
     #[serde(default)]
     pub is_ephemeral: bool,
 }
@@ -200,12 +200,12 @@ pub struct Plan {
     /// Offline regions that are online again, or have no agent left.
     #[serde(rename = "heard")]
     pub recovered_regions: Vec<RegionId>,
-    /// Regions that have been offline for [`Settings::escalate_after_ms`].
+    /// Regions that have been offline for [`Settings::escalate_after`].
     #[serde(default)]
     #[serde(rename = "stay_silent")]
     pub escalated_regions: Vec<RegionId>,
-    /// Agents that have been offline for `escalate_after_ms` while others in their region are
-    /// online, each with the time of its last heartbeat.
+    /// Agents that have been offline for `escalate_after` while others in their region are online,
+    /// each with the time of its last heartbeat.
     #[serde(default)]
     #[serde(rename = "stay_offline")]
     pub offline_agents: Vec<(String, Timestamp)>,
@@ -425,7 +425,8 @@ mod tests {
         assert!(plan_at(agents.clone(), false, ts(1_000_000), ts(1_059_999)).is_empty());
         assert_eq!(plan_at(agents, false, ts(1_000_000), ts(1_060_000)).lost_agents.len(), 1);
 
-        // An agent that was lost before the pause stays lost until its next heartbeat.
+        // An agent that was marked as lost before the control plane paused stays lost until its
+        // next heartbeat.
         let lost = vec![agent("a", ts(0), Some(ts(5)))];
         assert!(plan_at(lost.clone(), true, ts(1_000_000), ts(1_000_001)).is_empty());
         assert!(

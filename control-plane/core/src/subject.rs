@@ -1,4 +1,5 @@
-//! The kinds of subject that can have an incident. Routes and suppressions can match on the kind.
+//! The kinds of resource or condition that an incident can be about. Notification routes and
+//! suppressions can match on the kind.
 
 use crate::words::words;
 

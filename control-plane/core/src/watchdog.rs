@@ -10,7 +10,8 @@ pub const STALL_THRESHOLD: TimeDelta = TimeDelta::from_mins(2);
 pub struct PipelineHealth {
     /// Whether a scheduler process is evaluating monitors and agents.
     pub has_scheduler: bool,
-    /// Number of overdue notifications that are still awaiting a decision.
+    /// Number of overdue notifications for which the decision to send or suppress hasn't been made
+    /// yet.
     pub overdue_notifications: i64,
     /// Whether a notification has been failing for too long, with no successful delivery to any
     /// receiver since it was created.

@@ -54,9 +54,9 @@ pub const MAX_UNKNOWN_TOKENS_PER_MINUTE: u32 = 10;
 pub const MAX_THROTTLED_ADDRESSES: usize = 4_096;
 /// Maximum number of batches queued for commit. Sessions wait while the queue is full.
 pub const INGEST_QUEUE_CAPACITY: usize = 256;
-/// Maximum number of batches that a commit takes from each lane.
+/// Maximum number of batches that one commit takes from each queue (live and backlog).
 pub const MAX_GROUP_BATCHES: usize = 256;
-/// Soft limit on the number of rows that a commit takes from each lane.
+/// Soft limit on the number of rows that one commit takes from each queue (live and backlog).
 pub const MAX_GROUP_ROWS: usize = 12_000;
 /// Weight of an unsuccessful result relative to a successful one, reflecting the cost of evaluating
 /// its monitor. With this weight, a commit stops taking batches after 500 failures.
@@ -72,7 +72,7 @@ pub const MAX_INGEST_ATTEMPTS: u32 = 4;
 pub const INGEST_RETRY_AFTER: Duration = Duration::from_millis(1_000);
 /// If no gateway was running for longer than this, every monitor's verdict history is recalculated.
 pub const GATEWAY_DOWNTIME_THRESHOLD: TimeDelta = TimeDelta::from_secs(3);
-/// Maximum number of open confirmation orders loaded per poll, across all sessions.
+/// Maximum number of pending confirmation check requests loaded per poll, across all sessions.
 pub const MAX_CONFIRMATION_ORDERS_PER_POLL: i64 = 20_000;
 
 /// Agents aren't marked offline while heartbeat writes are delayed by at least this long.

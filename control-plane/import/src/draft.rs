@@ -28,7 +28,7 @@ pub(super) struct Draft {
     pub(super) variable_fields: BTreeMap<&'static str, String>,
     /// Maps environment variable names to the placeholders that represent them in `spec`.
     pub(super) secrets: BTreeMap<String, String>,
-    /// The value of `warn.schema` in the output. Kept separate because `spec` is cloned repeatedly
+    /// The JSON Schema written to `warn.schema`. Stored outside `spec`, which is cloned repeatedly
     /// while removing defaults.
     pub(super) schema: Option<Value>,
 }
@@ -98,7 +98,8 @@ impl Draft {
         self.omissions.push(description.into());
     }
 
-    /// Records an omission that would make the check's results wrong, and pauses the monitor.
+    /// Pauses the monitor and reports an unsupported setting, without which the check would give
+    /// wrong results.
     pub(super) fn pause(&mut self, omission: &str) {
         self.spec.enabled = false;
         self.add_omission(format!("{omission}. The monitor is paused"));

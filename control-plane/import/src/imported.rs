@@ -97,7 +97,8 @@ impl ImportOutput {
         }
     }
 
-    /// Deserialises a section of a file, recording any parse error or unused keys as omissions.
+    /// Deserialises a section of a file, adding any parse error or unused keys to the import
+    /// report.
     pub(super) fn parse_section<T: DeserializeOwned>(
         &mut self,
         entry_name: &str,

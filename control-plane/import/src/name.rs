@@ -45,8 +45,8 @@ pub fn prefix_from_title(title: &str) -> String {
     truncate_slug(&slugify(title), MAX_PREFIX_LEN).to_owned()
 }
 
-/// Makes `(name, identity)` pairs unique, regardless of their order. Names that are duplicated or
-/// too long get a hash of their identity as a suffix.
+/// Returns a unique name for each `(name, identity)` pair, regardless of input order. A name that
+/// is duplicated or too long gets a hash of `identity` (such as the request path) as a suffix.
 pub(crate) fn make_unique(names: &[(String, &str)]) -> Vec<String> {
     let mut counts = BTreeMap::<&str, usize>::new();
     names.iter().for_each(|(name, _)| *counts.entry(name).or_default() += 1);

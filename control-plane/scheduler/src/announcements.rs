@@ -103,8 +103,8 @@ async fn apply_step(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Resu
             row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
-        // Delete routine posts. A page shows a limited number of posts, so nightly maintenance
-        // would otherwise push out its incidents.
+        // Delete the post if the maintenance went as planned. A page shows a limited number of
+        // posts, so nightly maintenance would otherwise push out its incidents.
         AnnouncementChange::Expire(time) => {
             let id = announcements::remove(tx, key, &time).await?;
             let is_routine = |row: &StoredPost| {

@@ -11,7 +11,7 @@ use hyperverge_control_store::{StoreError, organisations, size};
 use hyperverge_logging::warn;
 use serde_json::json;
 
-/// Name and ID of the subject used for disk space incidents.
+/// The name and ID under which disk space incidents are recorded.
 const SUBJECT_NAME: &str = "control-plane";
 
 /// Measures the database size, and updates the disk space incident if this process holds the lease.

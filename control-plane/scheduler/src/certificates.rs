@@ -28,8 +28,8 @@ pub(crate) struct Cursor(MonitorKey);
 #[async_trait]
 impl Worker for Cursor {
     async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
-        // Run again immediately after a change, so that all monitors sharing a certificate are
-        // processed within the group wait.
+        // Run again immediately after a change, so that monitors sharing a certificate are
+        // processed in time to be grouped into one notification.
         Ok(run_once(&process.shared, &mut self.0).await?.into())
     }
 }

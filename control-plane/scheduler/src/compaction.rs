@@ -78,7 +78,8 @@ async fn redact_legacy_results(shared: &Shared, lease: &Lease) -> Result<bool, S
     Ok(has_more)
 }
 
-/// Compacts the least recently compacted series.
+/// Compacts the time series that have gone longest without compaction. Returns `true` if more work
+/// remains.
 async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;

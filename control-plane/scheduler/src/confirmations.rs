@@ -1,8 +1,8 @@
-//! Signs orders for confirmation checks and closes expired confirmation rounds.
+//! Signs requests for confirmation checks, and closes requests that have expired.
 //!
 //! Failures should be confirmed within seconds, so a signal triggers this task immediately. The
-//! timer picks up orders created by other processes. No lease is needed, because two schedulers
-//! signing the same order produce identical results.
+//! timer picks up requests created by other processes. No lease is needed, because two schedulers
+//! signing the same request produce identical results.
 
 use crate::limits::{CONFIRMATION_EXPIRY_BATCH_SIZE, CONFIRMATION_SIGNING_BATCH_SIZE};
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use hyperverge_protocol::wire::BurstOrder;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An error from signing or expiring orders.
+/// An error from signing or expiring the check requests sent to agents.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfirmationError {
     #[error("a database operation failed")]
@@ -27,7 +27,7 @@ pub enum ConfirmationError {
     AgentId(#[from] IdentityError),
 }
 
-/// Signs pending orders and closes expired rounds.
+/// Signs pending confirmation check requests and closes expired requests.
 pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -64,7 +64,7 @@ pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     Ok(())
 }
 
-/// Returns the assignment key to sign each agent's orders with, keyed by agent ID.
+/// Returns the key with which to sign requests for each agent, keyed by agent ID.
 pub(super) async fn load_signing_keys(
     shared: &Shared,
     tx: &mut Tx,
@@ -79,7 +79,7 @@ pub(super) async fn load_signing_keys(
     ids.into_iter().map(key_for_agent).collect()
 }
 
-/// Signs an order and encodes its envelope.
+/// Signs a confirmation check request and returns the encoded envelope.
 fn sign(order: &UnsignedOrder, key: &SigningKey) -> Result<Vec<u8>, IdentityError> {
     let agent: Fingerprint = order.agent_id.parse()?;
     let message = BurstOrder {

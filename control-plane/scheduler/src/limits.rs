@@ -23,23 +23,23 @@ pub const CONVERSION_BATCH_SIZE: i64 = 2_000;
 pub const MAX_CHANGES_PER_PLAN: i64 = 5_000;
 /// Maximum number of monitors planned and written per transaction.
 pub const PLANNER_BATCH_SIZE: usize = 250;
-/// Maximum number of confirmation orders signed per run.
+/// Maximum number of confirmation check requests signed per run.
 pub const CONFIRMATION_SIGNING_BATCH_SIZE: i64 = 1_000;
-/// How often the scheduler polls for unsigned orders when it isn't signalled.
+/// How often the scheduler polls for unsigned check requests when it isn't signalled.
 pub const CONFIRMATION_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// Maximum number of orders for test runs (checks of unsaved monitors) signed at a time.
+/// Maximum number of test run requests (checks of unsaved monitors) signed at a time.
 pub const TRIAL_SIGNING_BATCH_SIZE: i64 = 200;
-/// Maximum number of expired confirmation rounds closed per run.
+/// Maximum number of expired confirmation check requests closed per run.
 pub const CONFIRMATION_EXPIRY_BATCH_SIZE: i64 = 1_000;
-/// Maximum number of organisations processed per correlator round.
+/// Maximum number of organisations processed per correlator run.
 pub const MAX_CORRELATED_ORGANISATIONS: i64 = 1_000;
-/// Maximum number of pending notification intents evaluated together for an organisation.
+/// Maximum number of pending notifications evaluated together for an organisation.
 pub const MAX_CORRELATED_INTENTS: i64 = 20_000;
 /// Maximum number of incidents evaluated together for an organisation.
 pub const MAX_CORRELATED_INCIDENTS: i64 = 10_000;
 /// Maximum number of open groups evaluated together for an organisation.
 pub const MAX_CORRELATED_GROUPS: i64 = 1_000;
-/// Maximum number of monitors included in the evidence for a distrusted agent.
+/// Maximum number of monitors listed as evidence in an incident about an unreliable agent.
 pub const MAX_EVIDENCE_MONITORS: usize = 200;
 /// Maximum number of agents included in the evidence for an offline region.
 pub const MAX_EVIDENCE_AGENTS: usize = 100;
@@ -65,30 +65,31 @@ pub const MAX_REPORT_ATTACHMENT_BYTES: usize = 15 * 1024 * 1024;
 /// Timeout for generating and emailing a report.
 pub const REPORT_EMAIL_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Maximum pause after a slow correlator round.
+/// Maximum pause after a slow correlator run.
 pub const MAX_CORRELATOR_PAUSE: Duration = Duration::from_secs(2);
-/// Maximum pause after a slow correlator round while ingest is lagging.
+/// Maximum pause after a slow correlator run while ingest is lagging.
 pub const MAX_CORRELATOR_PAUSE_WHILE_LAGGING: Duration = Duration::from_secs(8);
-/// Limit on the rows that a correlator round loads only as context. Applies separately to postponed
-/// notifications and to incidents with no pending notification.
+/// Maximum number of rows that the correlator loads only as context for its decisions. Applies
+/// separately to postponed notifications and to incidents with no pending notification.
 pub const MAX_CONTEXT_ROWS: i64 = 250;
-/// Maximum number of intents per correlator round, not counting due outages and resolutions. The
-/// rest wait for the next round.
+/// Maximum number of pending notifications per correlator run, excluding outage and recovery
+/// notifications that are due. The rest wait for the next run.
 pub const MAX_NON_URGENT_INTENTS: i64 = 500;
 /// Maximum number of group members reconciled in the correlator's transaction. Applies to each new
 /// group, and to all existing groups combined.
 pub const MAX_INLINE_GROUP_MEMBERS: u32 = 250;
-/// Maximum number of marked incidents, along with their groups, reconciled per transaction.
+/// Maximum number of queued incidents whose alerts are reconciled per transaction, along with their
+/// groups.
 pub const FOLLOW_UP_BATCH_SIZE: usize = 200;
 /// A follow-up transaction stops taking incidents once their groups have this many members in
 /// total.
 pub const MAX_FOLLOW_UP_MEMBERS: u32 = 2_000;
-/// Maximum number of incidents in each deferred part of a correlator plan.
+/// Maximum number of incidents per deferred transaction when the correlator splits a large plan.
 pub const MAX_INCIDENTS_PER_PART: usize = 400;
-/// Maximum number of reconciliation marks that the follow-up task reads per run.
+/// Maximum number of alert reconciliation requests that the follow-up task reads per run.
 pub const MAX_FOLLOW_UPS_PER_RUN: i64 = 5_000;
 
-/// How often the scheduler checks for connection failures to trace and for traceroute orders to
+/// How often the scheduler checks for connection failures to trace and for traceroute requests to
 /// sign.
 pub const TRACE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Maximum number of failing monitors that the traceroute task reads per run.

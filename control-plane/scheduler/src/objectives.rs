@@ -193,7 +193,8 @@ fn build_state(
     }
 }
 
-/// Applies `condition` to the SLO's incident, and returns the incident's ID if it is still open.
+/// Opens, updates or resolves an SLO's incident, as decided by the `condition` callback. Returns
+/// the incident's ID if it is still open.
 async fn update_incident(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -113,7 +113,7 @@ tasks! {
 /// task's lease.
 const BACKLOG_THROTTLE: Pause = Pause::InLongBacklog(Cooldown { factor: 4, max: seconds(10) });
 
-/// Returns the tasks that `process` runs for `role`. With `None`, returns the tasks that run in
+/// Returns the tasks that this process runs for `role`. With `None`, returns the tasks that run in
 /// every process.
 pub fn tasks_for_role(
     process: &TaskContext,

@@ -1,7 +1,7 @@
-//! Signs the orders for test runs of unsaved monitors.
+//! Signs the requests that ask agents to test an unsaved monitor.
 //!
 //! A user is waiting for the results, so a signal triggers this task immediately. The timer picks
-//! up orders created by other processes.
+//! up requests created by other processes.
 
 use super::confirmations::{ConfirmationError, load_signing_keys};
 use crate::limits::TRIAL_SIGNING_BATCH_SIZE;
@@ -15,7 +15,7 @@ use hyperverge_protocol::monitor::{sends_traceparent, to_agent_json};
 use hyperverge_protocol::wire::TrialOrder;
 use prost::Message;
 
-/// Signs all pending test run orders.
+/// Signs all pending test run requests.
 pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -38,7 +38,7 @@ pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     Ok(())
 }
 
-/// Signs an order and encodes its envelope.
+/// Signs a test run request and returns the encoded envelope.
 fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityError> {
     let agent: Fingerprint = order.agent_id.parse()?;
     let spec = String::from_utf8_lossy(&order.spec_json);

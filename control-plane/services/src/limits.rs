@@ -92,7 +92,7 @@ pub const PAGE_PASSWORD_ATTEMPTS_PER_MINUTE: u32 = 10;
 pub const MAX_CACHED_STATUS_PAGES: usize = 1_000;
 /// Maximum number of results loaded for a backtest.
 pub const MAX_BACKTEST_RESULTS: usize = 300_000;
-/// Maximum number of missed slot ranges loaded for a backtest.
+/// Maximum number of ranges of missed checks loaded for a backtest.
 pub const MAX_BACKTEST_MISSED_RANGES: i64 = 20_000;
 /// Maximum number of incidents loaded for a backtest.
 pub const MAX_BACKTEST_INCIDENTS: i64 = 500;
@@ -118,6 +118,6 @@ pub const MAX_CONCURRENT_SECRET_READS: usize = 16;
 /// Maximum size of a secret file, which may be a JSON object containing many values.
 pub const MAX_SECRET_FILE_BYTES: u64 = 1024 * 1024;
 
-/// How long an agent has to complete a signed traceroute order, which is also how long a user waits
-/// for the result.
+/// How long an agent has to complete a traceroute once the request is signed, which is also how
+/// long a user waits for the result.
 pub const TRACE_ORDER_TIMEOUT: TimeDelta = TimeDelta::from_secs(8);

@@ -122,7 +122,8 @@ pub struct WakeSignals {
     pub delivery: Notify,
     /// Signalled when messages are queued for status page subscribers. One signal per queue.
     pub(crate) subscriber_queues: [Notify; Queue::ALL.len()],
-    /// Signalled when there are new assignment sets, orders or revocations to send to agents.
+    /// Signalled when there are new monitor assignments, on-demand check requests or revocations to
+    /// send to agents.
     pub gateway: Notify,
 }
 

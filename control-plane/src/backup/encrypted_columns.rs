@@ -56,8 +56,8 @@ pub(crate) async fn reencrypt_all(
         reencrypt_column(tx, reencryptor, report, &column).await?;
     }
 
-    // Delete test runs instead of re-encrypting them, since no client is still waiting for their
-    // results.
+    // Delete one-off test checks instead of re-encrypting them, since no client is still waiting
+    // for their results.
     tx.execute("DELETE FROM trials", params![]).await?;
     reencrypt_cached_responses(tx, reencryptor, report).await?;
     reencrypt_subscribers(tx, reencryptor, report).await?;
@@ -257,8 +257,8 @@ async fn reencrypt_revisions(
     }
 }
 
-/// Re-encrypts signed assignment sets, which contain monitor specs. A set that can't be decrypted
-/// is reissued.
+/// Re-encrypts each agent's signed assignments, which contain monitor specs. Assignments that can't
+/// be decrypted are reissued.
 async fn reencrypt_assignment_sets(
     tx: &mut Tx,
     reencryptor: &Reencryptor<'_>,

@@ -53,7 +53,7 @@ pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
     }
 }
 
-/// Fails if the filesystem containing `path` has fewer than `needed` bytes free.
+/// Fails if the filesystem containing `path` has less than `required_bytes` of free space.
 pub(super) fn ensure_free_space(path: &Path, needed: u64) -> Result<(), BackupError> {
     let dir = parent_dir(path);
     let disk = statvfs(dir).map_err(|error| io_error(dir)(error.into()))?;
@@ -142,8 +142,8 @@ pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupErro
     sync_parent(&dir.join("key"))
 }
 
-/// Replaces the SQLite file `old` with `new`, keeping the old file at `archive_path`. One of the
-/// two databases is in place at all times.
+/// Replaces the SQLite file at `old_path` with the one at `new_path`, keeping the old file at
+/// `archive_path`. One of the two databases is in place at all times.
 pub(super) fn install_database(
     new: &Path,
     old: &Path,

@@ -41,8 +41,8 @@ pub struct CleanupSummary {
     pub unsent: Vec<UnsentMessage>,
     /// Total number of unsent notifications.
     pub unsent_count: i64,
-    /// Whether the control plane still presents an old link key, because some agents trust no other
-    /// key.
+    /// Whether the control plane still uses an old key for agent connections, because some agents
+    /// trust no other key.
     pub has_old_link_key: bool,
 }
 
@@ -68,8 +68,8 @@ pub async fn clean_up_after_restore(store: &Store) -> Result<CleanupSummary, Sto
     Ok(CleanupSummary { unsent, unsent_count, has_old_link_key })
 }
 
-/// Retires the old link keys, unless an agent trusts no other key. Returns `true` if an old key
-/// remains.
+/// Retires the old keys for agent connections, unless an agent trusts no other key. Returns `true`
+/// if an old key remains.
 async fn retire_unused_link_keys(tx: &mut Tx) -> Result<bool, StoreError> {
     let known_keys = key_fingerprints::list(tx).await?;
     let agents = agents::list_all_enrolled(tx).await?;
@@ -83,7 +83,7 @@ async fn retire_unused_link_keys(tx: &mut Tx) -> Result<bool, StoreError> {
     key_fingerprints::delete(tx, KeyKind::Link, KeyState::Old).await.map(|()| false)
 }
 
-/// Resolves an unnotified incident without sending a notification.
+/// Silently resolves an incident that nobody has been notified about.
 async fn resolve_silently(
     tx: &mut Tx,
     unnotified: &UnnotifiedIncident,
@@ -104,8 +104,8 @@ async fn resolve_silently(
     let Some(incident) = incidents::get(tx, organisation_id, unnotified.id).await? else {
         return Ok(());
     };
-    // Agent trust is re-evaluated continuously, so an incident for a distrusted agent resolves on
-    // its own.
+    // Only resolve incidents about being offline. An incident about an agent's unreliable results
+    // resolves on its own, because reliability is re-evaluated continuously.
     if !is_offline_cause(incident.cause.as_deref()) {
         return Ok(());
     }

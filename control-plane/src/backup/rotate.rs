@@ -43,8 +43,8 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<RotationOutcome,
             .await
             .map_err(|e| to_error(&e))?
     } else {
-        // The previous rotation's key may exist only in the pending key file, which this rotation
-        // would overwrite.
+        // Don't adopt a pending key if the key is configured inline. The previous rotation's key
+        // may exist only in the pending key file, which this rotation would overwrite.
         keys
     };
     known_keys::register_or_verify(&store, &keys).await.map_err(|error| to_error(&error))?;

@@ -24,7 +24,8 @@ pub(super) struct PlannedMonitor {
     pub(super) plan: MonitorPlan,
     /// The time range covered by the generated history.
     pub(super) range: Range<Timestamp>,
-    /// Start of the recent history, which is stored as rows instead of packed segments.
+    /// Start of the recent history, which is stored as individual rows instead of compacted daily
+    /// segments.
     pub(super) recent_start: Timestamp,
     /// The monitor's revisions, oldest first, backdated to the times in the plan.
     pub(super) revisions: Vec<Revision>,
@@ -88,15 +89,16 @@ impl PlannedMonitor {
         }
 
         let latest_spec = &self.revisions.last().context("it cannot be read")?.spec;
-        // The recent period must be long enough for the latest check to stay unpacked, and for an
-        // outage to recover.
+        // The recent period must be long enough for the latest check to be stored as an individual
+        // row, and for an outage to recover.
         let recent_checks = (self.range.end - self.recent_start) / interval(latest_spec);
         ensure!(
             recent_checks > i64::from(latest_spec.policy.recover_after),
             "`recent` must last more intervals than its `recover_after`"
         );
 
-        // Leave the current slot empty, so that the agent runs its first check immediately.
+        // Stop one interval before the current time, so that the agent runs its first real check
+        // immediately.
         let until = self.range.end - interval(latest_spec);
         let end_times = self.revisions.iter().skip(1).map(|next| next.created_at).chain([until]);
         let revisions: Vec<_> = self.revisions.iter().zip(end_times).collect();

@@ -72,8 +72,9 @@ async fn add_incident(
 ) -> Result<()> {
     let organisation_id = monitor.organisation_id;
     let (ended_at, end) = outage.ended_at.zip(outage.end).context("its outage is too long")?;
-    // Offset the times by one streak, because the live verdict changes on the last check of a
-    // streak, whereas the verdict history changes on the first.
+    // Delay the incident's times by the required number of consecutive failures or successes. A
+    // real incident changes state on the last of those checks, whereas the outage history uses the
+    // first.
     let streak_ms = |checks: u32| interval(spec) * (i64::from(checks) - 1) + RESULT_DELAY;
     let all_down_at = outage.worst.regions.iter().filter_map(|region| region.since).max();
     let opened_at = all_down_at.unwrap_or(outage.started_at) + streak_ms(spec.policy.fail_after);

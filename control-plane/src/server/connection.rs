@@ -121,11 +121,11 @@ impl Drop for TrackedBody {
     }
 }
 
-/// A stream that reports client activity, in both directions, to the connection's slot.
+/// A stream that reports reads and writes to the connection's idle timer.
 struct TrackedStream<S> {
     stream: S,
-    /// A weak reference, so that upgrading to a WebSocket releases the slot. The gateway enforces
-    /// its own limits.
+    /// A weak reference, so that a connection upgraded to a WebSocket no longer counts towards the
+    /// HTTP connection limit. The gateway enforces its own limits.
     slot: Weak<ConnectionSlot>,
     /// Whether the last write was blocked waiting for the client.
     write_blocked: bool,

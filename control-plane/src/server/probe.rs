@@ -33,7 +33,7 @@ pub enum ProbeError {
     NotReady(StatusCode),
 }
 
-/// Requests `/ready` from the process that listens on `listen`, with or without TLS.
+/// Requests `/ready` from the process that listens on `listen_address`, with or without TLS.
 pub async fn probe(listen: SocketAddr, tls: bool) -> Result<(), ProbeError> {
     let address = connect_address(listen);
     match tokio::time::timeout(PROBE_TIMEOUT, fetch_ready_status(address, tls)).await {

@@ -40,7 +40,7 @@ pub async fn track_expiring(
     tx.execute(sql, params![organisation_id, Vec::from_iter(ids)]).await.map(drop)
 }
 
-/// Returns up to `limit` tracked monitors, starting after the key `after`.
+/// Returns up to `limit` monitors whose certificates expire soon, starting after `after_key`.
 pub async fn list_tracked(
     tx: &mut Tx,
     after: MonitorKey,

@@ -29,8 +29,8 @@ pub fn encrypt_config(
     encrypt_resolved_config(keys, (organisation_id, channel_id), config, config)
 }
 
-/// Like [`encrypt_config`], but also encrypts `resolved`, the configuration with its named secrets
-/// substituted.
+/// Like [`encrypt_config`], but also encrypts `resolved_config`, the configuration with its named
+/// secrets substituted.
 pub fn encrypt_resolved_config(
     keys: &Keys,
     (organisation_id, channel_id): (OrganisationId, ChannelId),

@@ -178,7 +178,7 @@ pub async fn lock_by_names(
     Ok(missing)
 }
 
-/// Returns a page of channels in creation order, starting after the ID `after`.
+/// Returns a page of channels in creation order, starting after `after_id`.
 pub async fn list(
     tx: &mut Tx,
     organisation_id: OrganisationId,

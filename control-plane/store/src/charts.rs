@@ -17,7 +17,7 @@ pub const MIN_SUMMARY_STEP: Micros =
 /// Maximum number of unmigrated legacy results to read per chart.
 const MAX_LEGACY_RESULTS: usize = 50_000;
 
-/// Loads a chart with `point_count` points, starting at `from_us`.
+/// Loads a chart with `point_count` points, starting at `start`.
 ///
 /// If the step is six hours or longer, it must be aligned to a six-hour boundary.
 pub async fn load_chart(

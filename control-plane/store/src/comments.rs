@@ -44,7 +44,7 @@ pub async fn insert(
     Ok(Some(Comment { number, author_id, text: text.to_owned(), created_at: now }))
 }
 
-/// Returns a page of an incident's comments, oldest first, starting after event number `after`.
+/// Returns a page of an incident's comments, oldest first, starting after the event `after_number`.
 pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -27,7 +27,7 @@ pub struct PackedChecks {
     days: Vec<PackedDay>,
 }
 
-/// Returns the series last compacted before `before`, least recently compacted first.
+/// Returns the series last compacted before `cutoff`, least recently compacted first.
 pub async fn list_due(
     tx: &mut Tx,
     before: Timestamp,
@@ -49,7 +49,7 @@ pub async fn list_due(
         .collect()
 }
 
-/// Packs up to `limit` of the oldest checks that were due before `before_us`.
+/// Packs up to `limit` of the oldest checks that were due before `cutoff`.
 ///
 /// The latest scheduled check, and any checks after it, are left uncompacted.
 pub async fn pack(
@@ -198,7 +198,8 @@ pub async fn pack_legacy(
     let slot_key = |check: &StoredCheck| (check.row.revision, check.row.slot);
     let Some(mut last_slot_key) = checks.last().map(slot_key) else { return Ok(None) };
 
-    // The last slot may be incomplete, so leave it for the next batch.
+    // The limit may have cut off some results for the last schedule slot, so leave that slot for
+    // the next batch.
     let complete_len = checks.partition_point(|check| slot_key(check) < last_slot_key);
     if checks.len() as i64 >= limit && complete_len > 0 {
         checks.truncate(complete_len);

@@ -87,7 +87,7 @@ pub async fn set_difference(
 pub struct ComparisonFilter {
     pub revision: i64,
     pub aspect: Aspect,
-    /// Compare only every `step`-th slot.
+    /// Compare only every `step`-th scheduled check.
     pub step: i64,
     /// Checks that were due before this time are ignored.
     pub since: Timestamp,

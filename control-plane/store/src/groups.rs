@@ -1,9 +1,9 @@
 //! Storage for incident groups. Incidents with a common cause are grouped so that they share one
 //! notification.
 //!
-//! A group's deliveries are stored under its lead incident. An incident can therefore lead at most
-//! two groups: one low-priority group and one that has reached quorum. Membership is recorded in
-//! each incident's `group_id`.
+//! A group's deliveries are stored under its primary (lead) incident. An incident can therefore be
+//! the primary of at most two groups: one low-priority group and one that has reached quorum.
+//! Membership is recorded in each incident's `group_id`.
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::limits::TIMELINE_NOTE_BATCH_SIZE;
@@ -43,9 +43,9 @@ pub async fn list_ready_to_close(
     tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(group_from_row).collect()
 }
 
-/// Returns the monitors whose incidents lead the given incidents' groups.
+/// Returns the monitor of the primary incident in each of the given incidents' groups.
 ///
-/// These are needed because a group notification adds events to the lead incident.
+/// These are needed because a group notification adds events to the group's primary incident.
 pub async fn lead_monitor_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -76,7 +76,7 @@ pub async fn get(
         .transpose()
 }
 
-/// Returns the group whose lead incident is `lead_id`.
+/// Returns the group whose primary incident is `incident_id`.
 pub async fn find_by_lead(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -91,7 +91,7 @@ pub async fn find_by_lead(
         .transpose()
 }
 
-/// Returns the groups whose lead incident is in `lead_ids`.
+/// Returns the groups whose primary incident is in `incident_ids`.
 pub async fn find_by_leads(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -113,7 +113,7 @@ pub async fn get_many(
     tx.fetch_all(sql, params![organisation_id, ids]).await?.iter().map(group_from_row).collect()
 }
 
-/// Returns a page of groups with an ID lower than `before`, most recent first.
+/// Returns a page of groups with an ID lower than `before_id`, most recent first.
 ///
 /// Set `is_open` to return only open or only resolved groups.
 pub async fn list_page(
@@ -187,7 +187,7 @@ pub async fn sizes_by_incident(
     Ok(memberships.into_iter().filter_map(with_group_size).collect())
 }
 
-/// Finds the failing monitors whose group's lead incident is silenced at `now`.
+/// Finds the failing monitors that belong to a group whose primary incident is silenced at `now`.
 ///
 /// Returns when each silence ends, keyed by monitor ID.
 pub async fn silenced_members(
@@ -215,8 +215,8 @@ pub async fn silenced_members(
 
 /// Opens a group and returns its ID.
 ///
-/// An incident can lead only one group per priority, so an existing group with the same lead and
-/// priority is reopened instead.
+/// There can be only one group per primary incident and priority, so if one already exists it is
+/// reopened instead.
 pub async fn insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,6 +1,7 @@
-//! Storage for intents, which are requests to notify users about a change to an incident.
+//! Storage for notification requests (intents), each of which asks for users to be notified of a
+//! change to an incident.
 //!
-//! An intent is stored in the transaction that changes the incident. Once it is due, the correlator
+//! A request is stored in the transaction that changes the incident. Once it is due, the correlator
 //! either completes it or, while it is suppressed, postpones it.
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
@@ -26,7 +27,7 @@ pub struct Intent {
     pub created_at: Timestamp,
 }
 
-/// A notification intent that has not been completed yet.
+/// A notification request that has not been processed yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PendingIntentRow {
     pub intent: Intent,
@@ -34,13 +35,14 @@ pub struct PendingIntentRow {
     pub suppression_reason: Option<String>,
 }
 
-/// Stores an intent. Returns `false` if the event already has an intent.
+/// Stores a notification request. Returns `false` if the incident event already has one.
 pub async fn insert(tx: &mut Tx, intent: &Intent) -> Result<bool, StoreError> {
     let intents = std::slice::from_ref(intent);
     Ok(insert_all(tx, intent.organisation_id, intents).await? == 1)
 }
 
-/// Batch version of [`insert`] for one organisation. Returns the number of intents inserted.
+/// Batch version of [`insert`] for one organisation. Returns the number of notification requests
+/// inserted.
 pub async fn insert_all(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -70,8 +72,8 @@ pub async fn insert_all(
     tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await
 }
 
-/// Returns the organisations that have work for the correlator: a due intent, a group that may have
-/// resolved, or agents whose trust may need re-evaluating.
+/// Returns the organisations that have work for the correlator: a notification that is due, an
+/// incident group that may have resolved, or agents that may have become faulty or recovered.
 ///
 /// Use `target_observations::needs_trust_evaluation` to confirm the last case.
 pub async fn organisations_with_work(
@@ -101,7 +103,7 @@ pub async fn organisations_with_work(
     rows.iter().map(|row| row.get("organisation_id")).collect()
 }
 
-/// Returns an organisation's pending intents, ordered by due time.
+/// Returns an organisation's pending notifications, ordered by due time.
 pub async fn list_pending(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -113,21 +115,21 @@ pub async fn list_pending(
     tx.fetch_as(SQL, params![organisation_id, limit], pending_intent_from_row).await
 }
 
-/// Limits on the number of intents processed in one correlator pass.
+/// Limits on the number of pending notifications processed in one correlator pass.
 #[derive(Debug, Clone, Copy)]
 pub struct IntentLimits {
-    /// Limit for due outages and for resolutions. These should be processed together, because
-    /// taking only some would split groups.
+    /// Maximum number of recovery notifications and due outage notifications. These should be
+    /// processed together, because taking only some would split incident groups.
     pub urgent: i64,
-    /// Limit for all other intents. Scope escalations and nearly due outages, which may share a
-    /// notification, are taken before low-priority intents.
+    /// Maximum number of other pending notifications. Outages that have spread or are nearly due
+    /// may share a notification, so they are taken before low-priority notifications.
     pub non_urgent: i64,
 }
 
-/// Selects the incidents to process at `now`, and returns all of their pending intents.
+/// Selects the incidents to process at `now`, and returns all of their pending notifications.
 ///
-/// `include_resolutions` also selects resolutions that are not due yet, because they keep their
-/// groups open.
+/// `include_resolutions` also selects recovery notifications that are not due yet, because they
+/// keep their incident groups open.
 pub async fn load_next_batch(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -157,7 +159,7 @@ pub async fn load_next_batch(
     list_pending_for_incidents(tx, organisation_id, ids).await
 }
 
-/// Returns the pending intents for the given incidents.
+/// Returns the pending notifications for the given incidents.
 pub async fn list_pending_for_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -168,7 +170,7 @@ pub async fn list_pending_for_incidents(
     tx.fetch_as(sql, params![organisation_id, ids], pending_intent_from_row).await
 }
 
-/// Returns `true` if the organisation has an intent that is due at `now`.
+/// Returns `true` if the organisation has a pending notification that is due at `now`.
 pub async fn any_due(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -181,7 +183,7 @@ pub async fn any_due(
     Ok(tx.fetch_optional(SQL, params![organisation_id, now, max_due_at]).await?.is_some())
 }
 
-/// Returns the subset of the given incidents that have a pending intent.
+/// Returns the subset of the given incidents that have a pending notification.
 pub async fn incidents_with_pending(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -193,7 +195,7 @@ pub async fn incidents_with_pending(
     rows.iter().map(|row| row.get("incident_id")).collect()
 }
 
-/// Returns when each incident's most recent `opened` intent was completed.
+/// Returns when each incident's most recent `opened` notification request was processed.
 pub async fn opening_decision_times(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -206,7 +208,7 @@ pub async fn opening_decision_times(
     rows.iter().map(|row| Ok((row.get("incident_id")?, row.get("at")?))).collect()
 }
 
-/// Marks pending intents as completed and records their outcomes.
+/// Marks pending notification requests as completed and records their outcomes.
 pub async fn complete(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -228,7 +230,7 @@ pub async fn complete(
     tx.execute(sql, params![organisation_id, now, encode_json_rows(rows)]).await
 }
 
-/// Postpones pending intents and records why they are suppressed.
+/// Postpones pending notifications and records why they are suppressed.
 pub async fn postpone(
     tx: &mut Tx,
     organisation_id: OrganisationId,

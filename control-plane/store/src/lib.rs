@@ -140,7 +140,7 @@ macro_rules! params {
 /// Builds a struct from a row whose column names match the field names.
 ///
 /// Each group lists a [`Row`] method and the fields to read with it. Any other fields follow `..`,
-/// as in `from_row!(row => Agent { get: id, region; word: state; .. spec: specs::read(row)? })`.
+/// as in `from_row!(row => Agent { get: id, region; parse: state; .. spec: specs::read(row)? })`.
 #[macro_export]
 macro_rules! from_row {
     ($row:expr => $name:ident {

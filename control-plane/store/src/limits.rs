@@ -112,7 +112,7 @@ pub const MAX_AUDITED_REJECTIONS_PER_HOUR: i64 = 20;
 /// Maximum number of outstanding test runs per agent. All agent versions drop any beyond this
 /// limit.
 pub const MAX_AGENT_TRIALS: i64 = 16;
-/// How many of an agent's [`MAX_AGENT_TRIALS`] may be used by automated tests. The rest are
+/// How many of an agent's [`MAX_AGENT_TEST_RUNS`] may be used by automated tests. The rest are
 /// reserved for interactive users.
 pub const MAX_AGENT_AUTOMATED_TRIALS: i64 = 14;
 
@@ -129,7 +129,7 @@ pub const MAX_BULK_TRANSACTIONS: usize = 8;
 
 /// Size in bytes of each batch of rows that `migrate-to` sends.
 pub const COPY_MESSAGE_BYTES: usize = 256 * 1024;
-/// Number of failing monitor-region pairs at which agent trust is re-evaluated without first
+/// Number of failing monitor-region pairs at which faulty agent detection runs without first
 /// counting failures per agent.
 pub const MASS_FAILURE_THRESHOLD: i64 = 500;
 /// Number of timeline events written per statement. This is small because an event's evidence can
@@ -139,13 +139,13 @@ pub const TIMELINE_NOTE_BATCH_SIZE: usize = 50;
 pub const SAMPLING_THRESHOLD: i64 = 2_000;
 /// Approximate number of monitors in a sample.
 pub const TARGET_SAMPLE_SIZE: i64 = 500;
-/// Number of extra monitors sampled from each agent when evaluating agent trust.
+/// Number of extra monitors sampled from each agent when detecting faulty agents.
 pub const SAMPLES_PER_AGENT: i64 = 10;
-/// Number of extra monitors sampled from the latest confirmation rounds and incidents when
-/// evaluating agent trust.
+/// Number of extra monitors sampled from the latest confirmation checks and incidents when
+/// detecting faulty agents.
 pub const RECENT_FAILURE_SAMPLES: i64 = 100;
-/// When more verdict histories than this need recalculating, those already updated by live
-/// evaluation are deferred.
+/// When more than this many monitors need their uptime history recalculated, monitors whose history
+/// was already updated as results arrived are deferred.
 pub const HISTORY_BACKLOG_THRESHOLD: i64 = 500;
 
 /// Maximum number of named secrets per organisation.

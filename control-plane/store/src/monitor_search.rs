@@ -67,7 +67,7 @@ struct SearchableSpec {
     labels: BTreeMap<String, String>,
 }
 
-/// Returns a page of matching monitors, starting after the name `after`.
+/// Returns a page of matching monitors, starting after `after_name`.
 pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -134,7 +134,7 @@ pub async fn list_names(
     }
 }
 
-/// Returns `true` if `labels` contains all `required` labels. See [`Filter::labels`].
+/// Returns `true` if `labels` contains all of `required_labels`. See [`Filter::labels`].
 pub fn has_labels(
     labels: &BTreeMap<String, String>,
     required: &[(String, Option<String>)],

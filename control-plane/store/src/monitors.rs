@@ -201,7 +201,7 @@ pub async fn lock_all(
     rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
 }
 
-/// Returns a page of monitors in name order, starting after the name `after`.
+/// Returns a page of monitors in name order, starting after `after_name`.
 pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -53,7 +53,8 @@ pub async fn list_unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, Sto
         .collect()
 }
 
-/// Resets an incident to the unnotified state, and closes any group that it leads.
+/// Resets an incident to the unnotified state, and closes any group in which it is the primary
+/// incident.
 pub async fn reset_notification_state(
     tx: &mut Tx,
     incident: &UnnotifiedIncident,

@@ -278,7 +278,7 @@ pub fn find_rule(name: &str) -> Option<&'static RetentionRule> {
     RULES.iter().copied().find(|rule| rule.name == name)
 }
 
-/// Applies `rule`, deleting up to `limit` rows older than `before`.
+/// Applies `rule`, deleting up to `limit` rows older than `cutoff`.
 pub async fn delete_expired(
     tx: &mut Tx,
     rule: &RetentionRule,

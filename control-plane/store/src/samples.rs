@@ -8,7 +8,7 @@ use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// How far back to look for recent confirmation rounds.
+/// How far back to look for recent confirmation checks.
 const CONFIRMATION_LOOKBACK: TimeDelta = TimeDelta::from_mins(1);
 
 /// An evenly distributed sample of an organisation's monitors.

@@ -42,7 +42,7 @@ impl StoredSuppression {
         }
     }
 
-    /// Replaces the list of matched monitor names, effective from time `at`.
+    /// Replaces the list of monitor names that this suppression matches, as of `changed_at`.
     pub fn set_monitors(&mut self, names: Vec<String>, at: Timestamp) {
         self.name_changes.record(&self.suppression.matchers.monitors, &names, at);
         self.suppression.matchers.monitors = names;

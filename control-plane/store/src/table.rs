@@ -43,6 +43,7 @@ pub struct Table<R: 'static> {
     pub insert: &'static str,
     /// Updates every column, using the same parameter order as `insert`.
     pub update: &'static str,
+    /// Converts a database row into the resource.
     pub read: fn(&Row) -> Result<R, StoreError>,
 }
 
@@ -81,7 +82,7 @@ impl<R: Record> Table<R> {
         self.lock(tx, organisation, id).await
     }
 
-    /// Returns up to `limit` rows, starting after the ID `after`.
+    /// Returns up to `limit` rows, starting after the ID in `cursor`.
     pub async fn list(
         &self,
         tx: &mut Tx,

@@ -1,5 +1,5 @@
-//! Loads recent observations of targets, which are used to group incidents and to evaluate agent
-//! trust.
+//! Loads recent check data about monitored targets, which is used to group related incidents and to
+//! detect agents that report false failures.
 
 use super::{Row, StoreError, Tx};
 use crate::params;
@@ -9,8 +9,8 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::vantage::AssignmentState;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns the IP address at which each region last reached each monitor's target, ignoring results
-/// due before `since_us`.
+/// Returns the IP address at which each region last reached each monitor's target, ignoring checks
+/// scheduled before `since`.
 pub async fn latest_addresses(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -37,17 +37,17 @@ pub async fn latest_addresses(
     Ok(by_monitor)
 }
 
-/// Returns each monitor's latest non-empty wire `Details`, ignoring results due before `since_us`.
+/// Returns each monitor's latest non-empty Protobuf-encoded `Details`, ignoring checks scheduled
+/// before `since`.
 pub async fn latest_details(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
     since: TimestampMicros,
 ) -> Result<Vec<(MonitorId, Vec<u8>)>, StoreError> {
-    // Skip details that are exactly 9 bytes long, because they contain only the seed of a traced
-    // check.
-    // A failed check without facts has only that seed and its failure details. Protobuf fields are
-    // encoded in order, so such details start with one of these keys.
+    // Skip details that say nothing about the target. Details of exactly 9 bytes contain only a
+    // trace seed, and those of a failed check may contain only the seed and the failure. Protobuf
+    // fields are encoded in order, so such details start with one of these two field keys.
     let trace_seed_key: Vec<u8> = vec![(11 << 3) | 1];
     let failure_key: Vec<u8> = vec![(13 << 3) | 2];
     let sql = crate::among!(tx, "SELECT m.id, (SELECT c.details FROM series s
@@ -68,7 +68,7 @@ pub async fn latest_details(
     Ok(entries)
 }
 
-/// Maximum age of a confirmation round whose results are still considered.
+/// Maximum age of the confirmation checks whose results are still considered.
 const MAX_CONFIRMATION_AGE: TimeDelta = TimeDelta::from_mins(5);
 
 /// Returns the assigned agent and current state for each region of the given monitors.
@@ -148,10 +148,10 @@ fn agent_region_from_row(
     })
 }
 
-/// Returns `true` if the organisation's agent trust needs re-evaluating.
+/// Returns `true` if the organisation's agents should be checked for false failure reports.
 ///
-/// This is the case if an agent is distrusted, a distrust incident is open, or an agent reports
-/// failures for at least `min_failing` monitors.
+/// This is the case if an agent is already flagged as unreliable, an incident about such an agent
+/// is open, or an agent reports failures for at least `min_failing_monitors` monitors.
 pub async fn needs_trust_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -78,7 +78,9 @@ pub struct LockedToken {
     pub expires_at: Timestamp,
     /// The last agent that enrolled with this token.
     pub used_by: Option<String>,
+    /// Maximum number of agents that may enrol with this token.
     pub uses: i64,
+    /// Number of agents that have enrolled with this token.
     pub used: i64,
     pub is_ephemeral: bool,
     /// Fingerprints of the control plane keys embedded in the token.
@@ -132,7 +134,7 @@ macro_rules! select {
     };
 }
 
-/// Returns a page of tokens with an ID lower than `before`, most recent first.
+/// Returns a page of tokens with an ID lower than `before_id`, most recent first.
 pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,

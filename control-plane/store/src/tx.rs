@@ -130,8 +130,8 @@ impl Tx {
 
     /// Chooses between a plain and a row-locking query.
     ///
-    /// Returns `locking` on PostgreSQL. Returns `plain` on SQLite, where the single writer already
-    /// has exclusive access.
+    /// Returns `locking_sql` on PostgreSQL. Returns `plain_sql` on SQLite, where the single writer
+    /// already has exclusive access.
     pub fn for_update<'a>(&self, plain: &'a str, locking: &'a str) -> &'a str {
         match self.dialect() {
             Dialect::Sqlite => plain,

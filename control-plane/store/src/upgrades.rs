@@ -1,4 +1,4 @@
-//! Records when upgrades changed which events trigger notifications.
+//! Records the times of upgrades that introduced new kinds of notification.
 
 use super::{StoreError, Tx};
 use crate::params;

@@ -83,7 +83,7 @@ pub async fn monitored_since(
     Ok(start_times)
 }
 
-/// Inserts the changes that predate the monitor's earliest stored change.
+/// Inserts verdict changes that predate the monitor's stored history.
 pub async fn backfill(
     tx: &mut Tx,
     organisation_id: OrganisationId,

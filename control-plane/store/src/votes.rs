@@ -1,5 +1,5 @@
-//! Stores the facts that decide whether a region may vote: whether it has been able to check the
-//! target, and whether its agents are revoked.
+//! Stores the facts that decide whether a region counts towards a monitor's quorum: whether it has
+//! been able to check the target, and whether its agents are revoked.
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
@@ -42,7 +42,7 @@ pub async fn record_eligibility(
         .map(drop)
 }
 
-/// Returns each region's eligibility to vote on a monitor's current target, keyed by
+/// Returns whether each region counts towards the quorum for a monitor's current target, keyed by
 /// `(monitor ID, region ID)`.
 pub async fn load_eligibility(
     tx: &mut Tx,

@@ -6,8 +6,8 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const PACKAGED_CONFIG: &str = include_str!("../../../packaging/config/control-plane.toml");
-/// The configuration files released for formats 1 to 4, which installations still use with local
-/// changes.
+/// The configuration files shipped with earlier releases (format versions 1 to 4), which
+/// installations still use with local changes.
 const RELEASED_CONFIGS: [&str; 4] = [
     include_str!("../../../testing/scenarios/released/control-plane.toml"),
     include_str!("../../../testing/scenarios/released/format-2/control-plane.toml"),
@@ -42,7 +42,8 @@ fn commented_settings_match_defaults() {
 fn released_configs_match_current_defaults() {
     let mut released = RELEASED_CONFIGS
         .map(|file| layered::<Settings>(Some(&uncomment_all_settings(file)), &[]).unwrap());
-    // The default retention is longer than in format 1, where results took 60 times more space.
+    // The oldest release had a shorter default retention, because its results took 60 times more
+    // space.
     assert_eq!(released[0].retention.results_days, 30);
     released[0].retention = Settings::default().retention;
     for settings in released {

@@ -54,7 +54,7 @@ impl Headers {
         self.explicit.remove(index).1
     }
 
-    /// Adds the supported headers to `monitor`, and records the rest in `omitted`.
+    /// Adds the supported headers to `monitor`, and records the rest in `omissions`.
     pub(super) fn apply_to(mut self, monitor: &mut MonitorSpec, omitted: &mut Vec<String>) {
         // Replace `Accept-Encoding` with `http.compression`, so that checks only request encodings
         // they can decode.

@@ -40,7 +40,8 @@ pub struct Conversion {
     pub left_out: Vec<String>,
 }
 
-/// The reason a command was rejected. The message is written to follow the words "the command".
+/// The reason a curl command was rejected. The error message completes the sentence "the command
+/// …".
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CurlError {
     #[error("must be at most {COMMAND_BYTES} bytes")]

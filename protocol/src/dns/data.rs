@@ -57,7 +57,8 @@ pub enum RecordData {
     Txt(Vec<Vec<u8>>),
 }
 
-/// An error parsing record data. The message is worded to follow a field name.
+/// An error parsing record data. The error message is meant to be appended to the name of the
+/// invalid field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordDataError {
     #[error("must be the data of a record of type {}, such as {}", .0.as_str(), example(*.0))]

@@ -14,7 +14,8 @@ const MAX_NAME_BYTES: usize = 255;
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DomainName(Vec<Box<[u8]>>);
 
-/// An error parsing a domain name. The message is worded to follow a field name.
+/// An error parsing a domain name. The error message is meant to be appended to the name of the
+/// invalid field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DomainNameError {
     #[error("must be a domain name: it has an empty label")]

@@ -10,13 +10,13 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// IPv4 ranges that are not global unicast.
 const SPECIAL_V4: [Cidr; 15] = [
-    Cidr::v4(0, 0, 0, 0, 8),       // "this network" block
+    Cidr::v4(0, 0, 0, 0, 8),       // reserved for "this network" source addresses
     Cidr::v4(10, 0, 0, 0, 8),      // private
     Cidr::v4(100, 64, 0, 0, 10),   // carrier-grade NAT
     Cidr::v4(127, 0, 0, 0, 8),     // loopback
     Cidr::v4(169, 254, 0, 0, 16),  // link-local
     Cidr::v4(172, 16, 0, 0, 12),   // private
-    Cidr::v4(192, 0, 0, 0, 24),    // protocol assignments
+    Cidr::v4(192, 0, 0, 0, 24),    // IETF protocol assignments
     Cidr::v4(192, 0, 2, 0, 24),    // documentation
     Cidr::v4(192, 88, 99, 0, 24),  // 6to4 relays, deprecated
     Cidr::v4(192, 168, 0, 0, 16),  // private
@@ -47,7 +47,7 @@ const METADATA_ADDRESSES: [IpAddr; 11] = [
     v4(169, 254, 170, 2),                        // AWS ECS task credentials
     v4(169, 254, 170, 23),                       // AWS EKS pod identity
     v4(169, 254, 0, 23),                         // Tencent
-    v4(168, 63, 129, 16),                        // Azure wire server; in public address space
+    v4(168, 63, 129, 16),                        // Azure WireServer, which has a public address
     v4(192, 0, 0, 192),                          // Oracle
     v4(100, 100, 100, 200),                      // Alibaba
     v6([0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254]),   // AWS
@@ -116,7 +116,7 @@ const SIX_TO_FOUR: Cidr = Cidr::v6([0x2002, 0, 0, 0, 0, 0, 0, 0], 16);
 const TEREDO: Cidr = Cidr::v6([0x2001, 0, 0, 0, 0, 0, 0, 0], 32);
 const IPV4_COMPATIBLE: Cidr = Cidr::v6([0; 8], 96);
 
-/// Returns the embedded IPv4 addresses that a packet sent to `outer` may reach.
+/// Returns the embedded IPv4 addresses that a packet sent to `ipv6` may reach.
 fn embedded_ipv4_addresses(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
     let bits = outer.to_bits();
     let ipv4_at = |shift: u32| Ipv4Addr::from_bits(low32(bits >> shift));

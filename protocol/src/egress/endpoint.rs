@@ -17,7 +17,8 @@ pub struct Endpoint {
     pub port: Option<u16>,
 }
 
-/// An error parsing an endpoint. The message is worded to follow a field name.
+/// An error parsing an endpoint. The error message is meant to be appended to the name of the
+/// invalid field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum EndpointError {
     #[error(

@@ -37,7 +37,8 @@ impl std::fmt::Debug for Proxy {
     }
 }
 
-/// An error parsing a proxy URL. The message is worded to follow a field name.
+/// An error parsing a proxy URL. The error message is meant to be appended to the name of the
+/// invalid field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ProxyUrlError {
     #[error(

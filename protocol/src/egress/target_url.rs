@@ -7,7 +7,8 @@
 
 use url::{Host, Url};
 
-/// An error parsing a target URL. The message is worded to follow a field name.
+/// An error parsing a target URL. The error message is meant to be appended to the name of the
+/// invalid field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum UrlError {
     #[error("must be an absolute http or https URL, such as https://example.com/health")]

@@ -1,4 +1,4 @@
-//! The expression evaluator. Every operation is charged to the check's step budget.
+//! The expression evaluator. Every operation counts towards the check's limit on evaluation steps.
 
 use super::error::Error;
 use super::fact::Facts;
@@ -8,7 +8,7 @@ use super::operators;
 use super::value::{List, Map, Text, Value};
 use crate::pattern::Pattern;
 
-/// Evaluates `root` against the given facts.
+/// Evaluates `root` against the check result in `facts`.
 pub(super) fn evaluate<'a>(root: &'a Node, facts: &'a Facts<'_>) -> Result<Value<'a>, Error> {
     Evaluator { facts, scope: Vec::new() }.eval(root)
 }
@@ -80,8 +80,8 @@ impl<'a> Evaluator<'a, '_> {
         })
     }
 
-    /// Evaluates the string operand of `matches` or `extract`, and charges for searching it with
-    /// `pattern`.
+    /// Evaluates the string operand of `matches` or `extract`, and deducts the cost of searching it
+    /// with `pattern` from the step budget.
     fn eval_haystack(
         &mut self,
         operand: &'a Node,
@@ -136,7 +136,8 @@ impl<'a> Evaluator<'a, '_> {
         Ok(Value::Map(Map::Owned(evaluated.into())))
     }
 
-    /// Evaluates `object` to a map, and charges for looking up `field` in it.
+    /// Evaluates `object` to a map, and deducts the cost of looking up `field` from the step
+    /// budget.
     fn eval_object(&mut self, object: &'a Node, field: &str) -> Result<Map<'a>, Error> {
         match self.eval(object)? {
             Value::Map(map) => {

@@ -58,11 +58,11 @@ pub(super) enum Fact {
     TcpReceived,
     Now,
     Values,
-    /// A fact declared by a monitor kind in [`crate::probes`].
+    /// A variable declared by a monitor kind in [`crate::probes`].
     ProbeDefined(&'static FactInfo),
 }
 
-/// A fact's type, as far as it is known at compile time.
+/// A variable's type, as far as it is known when the expression is compiled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StaticType {
     Bool,
@@ -86,8 +86,8 @@ const TLS_KINDS: &[Kind] = &[
     Kind::Grpc,
 ];
 
-/// Each built-in fact, with its name and the monitor kinds that provide it. Other facts are
-/// declared in [`crate::probes`].
+/// Each built-in expression variable, with its name and the monitor kinds that provide it. Other
+/// variables are declared in [`crate::probes`].
 const FACTS: [(Fact, &str, &[Kind]); 38] = [
     (Fact::Status, "response.status", HTTP_KINDS),
     (Fact::Body, "response.body", HTTP_KINDS),
@@ -129,7 +129,7 @@ const FACTS: [(Fact, &str, &[Kind]); 38] = [
     (Fact::Values, "values", &[Kind::Http, Kind::Flow]),
 ];
 
-/// Returns every fact along with its name.
+/// Returns every expression variable along with its name.
 fn all_facts() -> impl Iterator<Item = (Fact, &'static str)> {
     let probe_facts = probes::facts().map(|fact| (Fact::ProbeDefined(fact), fact.name));
     FACTS.iter().map(|(fact, name, _)| (*fact, *name)).chain(probe_facts)
@@ -149,7 +149,7 @@ impl Fact {
         all_facts().find(|(fact, _)| *fact == self).map_or("", |(_, name)| name)
     }
 
-    /// Returns `true` if checks of `kind` provide this fact.
+    /// Returns `true` if checks of `kind` provide this variable.
     pub(super) fn is_available_for(self, kind: Kind) -> bool {
         match self {
             Self::ProbeDefined(fact) => fact.is_available_for(kind),
@@ -165,7 +165,7 @@ impl Fact {
         }
     }
 
-    /// Returns the fact's type name as given by [`Value::type_name`], or `None` if it is not a
+    /// Returns the variable's type name as given by [`Value::type_name`], or `None` if it is not a
     /// fixed scalar type.
     pub(super) fn scalar_type_name(self) -> Option<&'static str> {
         match self {
@@ -258,7 +258,7 @@ impl<'a> Facts<'a> {
         Self { values, ..self }
     }
 
-    /// Multiplies the step budget and the JSON value limit by `factor`.
+    /// Multiplies the evaluation step budget and the JSON value limit by `limit_multiplier`.
     #[must_use]
     pub fn with_factor(self, limit_multiplier: u64) -> Self {
         Self {

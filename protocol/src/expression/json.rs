@@ -11,7 +11,7 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 pub(super) fn parse(body: &[u8], max_values: usize) -> Result<serde_json::Value, Error> {
     let body = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
-    // Skip the count if the body is too short to exceed the limit.
+    // Skip counting values if the body is too short to contain more than `max_values`.
     if body.len() >= max_values && estimate_value_count(body) > max_values {
         return Err(Error::JsonTooLarge(max_values));
     }

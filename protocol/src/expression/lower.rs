@@ -161,7 +161,8 @@ impl Lowering {
         };
         let Expr::Ident(variable) = &variable.expr else { return Err(CompileError::Variable) };
 
-        // Lower the range first, because the loop variable is not in scope there.
+        // Compile the collection being iterated first, because the loop variable is not in scope
+        // there.
         let range = self.lower_expr(range)?;
         self.loop_depth += 1;
         if self.loop_depth > MAX_ASSERTION_LOOPS {
@@ -228,8 +229,8 @@ fn lower_literal(literal: &LiteralValue) -> Result<Node, CompileError> {
     })
 }
 
-/// Resolves a `section.field` expression to a fact. Returns `None` if the section is unknown, and
-/// an error if a known section has no such field.
+/// Resolves a `section.field` expression, such as `response.status`, to a built-in variable.
+/// Returns `None` if the section is unknown, and an error if a known section has no such field.
 fn resolve_fact(expr: &Expr) -> Result<Option<Fact>, CompileError> {
     let Expr::Select(select) = expr else { return Ok(None) };
     let Expr::Ident(section) = &select.operand.expr else { return Ok(None) };
@@ -241,7 +242,7 @@ fn resolve_fact(expr: &Expr) -> Result<Option<Fact>, CompileError> {
     Fact::from_name(&name).map(Some).ok_or_else(|| unknown_name_error(&name))
 }
 
-/// Resolves a fact that is written as a method call, such as `response.json()`.
+/// Resolves a built-in variable that is written as a method call, such as `response.json()`.
 fn resolve_method_fact(call: &CallExpr) -> Option<Fact> {
     let Expr::Ident(section) = &call.target.as_deref()?.expr else { return None };
     let name = format!("{section}.{}()", call.func_name);

@@ -54,8 +54,8 @@ pub(super) fn evaluation_failed(source: &str, error: &Error) -> FailureMessage {
         .append(&excerpt(&error, MAX_SOURCE_CHARS))
 }
 
-/// Collects the distinct fact paths in `node` that have no computed indices. Only complete paths
-/// are included, not their prefixes.
+/// Collects the distinct variable paths in `node`, such as `response.json().id`, that have no
+/// computed indices. Only complete paths are included, not their prefixes.
 fn collect_static_paths<'n>(node: &'n Node, paths: &mut Vec<(String, &'n Node)>) {
     if node.static_path_root().is_some() {
         let path = node.path();

@@ -43,7 +43,8 @@ pub use fact::{Facts, Values};
 use node::{Node, Operator};
 use value::Value;
 
-/// An error compiling an expression. The message is worded to follow a field name.
+/// An error compiling an expression. The error message is meant to be appended to the name of the
+/// invalid field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CompileError {
     #[error("must be 1 to {MAX_ASSERTION_BYTES} bytes")]
@@ -84,7 +85,8 @@ pub enum CompileError {
     Sorts(&'static str, &'static str, &'static str),
 }
 
-/// Variables added after the first release, excluding those specific to newer monitor kinds.
+/// Variables that agents from the first release don't support. Variables that belong only to newer
+/// monitor kinds aren't listed.
 const NEWER_VARIABLES: [&str; 3] = ["certificate.lifetime_days", "dns.text_parts", "dns.texts"];
 
 /// Returns the names of all variables available to expressions.
@@ -289,7 +291,7 @@ impl Expression {
         patterns
     }
 
-    /// Returns the facts referenced by the expression, including duplicates.
+    /// Returns the check result variables that the expression references, including duplicates.
     fn facts(&self) -> Vec<Fact> {
         let fact = |node: &Node| match node {
             Node::Fact(fact) | Node::HasFact(fact) => Some(*fact),

@@ -185,7 +185,8 @@ impl Node {
         }
     }
 
-    /// Returns the fact at the root of this path, or `None` if the path contains a computed index.
+    /// Returns the built-in variable at the start of this path, or `None` if the path contains a
+    /// computed index.
     pub(super) fn static_path_root(&self) -> Option<Fact> {
         match self {
             Self::Fact(fact) => Some(*fact),

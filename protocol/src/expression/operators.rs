@@ -7,7 +7,7 @@ use super::times;
 use super::value::{List, Map, Value};
 use std::cmp::Ordering;
 
-/// Number of bytes of string data that cost one step to process.
+/// Number of bytes of string data whose processing counts as one evaluation step.
 pub(super) const BYTES_PER_STEP: usize = 32;
 
 /// The cost of copying data, relative to comparing it.

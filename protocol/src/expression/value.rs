@@ -1,10 +1,10 @@
-//! Runtime values. They are cheap to clone, because facts are borrowed and computed values are
-//! reference-counted.
+//! Runtime values of expressions. They are cheap to clone, because data from the check result is
+//! borrowed and computed values are reference-counted.
 
 use std::borrow::Cow;
 use std::rc::Rc;
 
-/// Number of bytes that cost one step to compare.
+/// Number of bytes whose comparison counts as one evaluation step.
 const BYTES_PER_STEP: usize = 32;
 
 #[derive(Debug, Clone)]
@@ -114,8 +114,8 @@ impl<'a> List<'a> {
 }
 
 impl<'a> Map<'a> {
-    /// Returns the cost of a lookup in steps, assuming that each key comparison reads up to
-    /// `key_len` bytes.
+    /// Returns the number of evaluation steps that a lookup costs, assuming that each key
+    /// comparison reads up to `key_len` bytes.
     pub(super) fn lookup_cost(&self, key_len: usize) -> usize {
         let comparison_cost = |count: usize| count.saturating_mul(key_len) / BYTES_PER_STEP;
         match self {

@@ -14,13 +14,14 @@ pub struct FailureMessage {
     pub metadata: Box<MessageMetadata>,
 }
 
-/// What an agent knows about a message besides its text.
+/// Structured details and redaction hints that accompany a failure message.
 ///
 /// This contains offsets into the text, so only edit the text through [`FailureMessage`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MessageMetadata {
     pub details: FailureDetails,
-    /// Never sent, because the agent redacts the message itself.
+    /// The parts of the message that may contain secrets. Never sent to the control plane, because
+    /// the agent redacts the message itself.
     pub(crate) quotes: Quotes,
 }
 
@@ -72,8 +73,9 @@ impl FailureMessage {
         message
     }
 
-    /// Marks `data` in a [`Self::trusted`] message as a DNS record or body pattern. The search for
-    /// credentials starts at the data's first `: ` or ` (`, so that a plain `name=value` stays readable.
+    /// Marks `data`, a DNS record or body pattern in a [`Self::trusted`] message, as possibly
+    /// containing credentials. Redaction starts at the first `: ` or ` (` in `data`, so that a
+    /// plain `name=value` stays readable.
     #[must_use]
     pub fn quoting(mut self, data: &str) -> Self {
         let separator = [": ", " ("].iter().filter_map(|separator| data.find(separator)).min();
@@ -83,7 +85,8 @@ impl FailureMessage {
         self
     }
 
-    /// Creates an assertion's message, which only quotes the target through [`Self::append_value`].
+    /// Creates an assertion's failure message. Data from the target must only be added with
+    /// [`Self::append_value`].
     pub fn assertion(text: impl Into<String>) -> Self {
         let mut message = Self::from(text.into());
         message.metadata.quotes = Quotes::Values(Vec::new());
@@ -102,7 +105,8 @@ impl FailureMessage {
 
     #[must_use]
     pub fn append(mut self, suffix: &str) -> Self {
-        // Alerts show a schema violation in full, including any remarks that follow it.
+        // Also append to a schema violation's details, because alerts show its full text, including
+        // any suffix.
         if let Some(Observed::SchemaViolation { problem }) = &mut self.metadata.details.observed {
             problem.push_str(suffix);
         }
@@ -110,7 +114,7 @@ impl FailureMessage {
         self
     }
 
-    /// Adds a prefix, which must not quote the target.
+    /// Adds a prefix, which must not contain data received from the target.
     #[must_use]
     pub fn prepend(mut self, prefix: &str) -> Self {
         self.text.insert_str(0, prefix);
@@ -180,7 +184,8 @@ impl From<&EgressViolation> for FailureMessage {
         let message = Self::from(rule.to_string());
         match rule {
             EgressViolation::NotPublic(address) => message.with_blocked_destination(address),
-            // These can never be allowed, so there is no destination to suggest.
+            // Metadata services can never be allowed, so don't record a destination for the user to
+            // allow.
             EgressViolation::Metadata(_) | EgressViolation::MetadataName(_) => message,
         }
     }

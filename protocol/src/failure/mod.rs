@@ -16,7 +16,8 @@ use crate::wire;
 use prost::Message;
 use serde::{Deserialize, Serialize};
 
-/// The facts behind a failure's message. Sent and stored as JSON, so field names must not change.
+/// Machine-readable details of a failed check. Sent and stored as JSON, so field names must not
+/// change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct FailureDetails {
@@ -51,8 +52,8 @@ impl FailureDetails {
 
     /// Returns the failure details of a result, or `None` if the agent sent none.
     ///
-    /// Details that are invalid, or that use a variant from a newer version, are treated as empty
-    /// because the failure itself must still count.
+    /// Details that are invalid, or that use a variant from a newer version, are treated as empty,
+    /// because the check must still be recorded as failed.
     pub fn from_wire(details: &wire::Details) -> Option<Self> {
         let json = &details.failure_json;
         (!json.is_empty()).then(|| Self::from_json(json).unwrap_or_default())
@@ -76,7 +77,7 @@ impl FailureDetails {
 
     /// Returns every string that needs redacting.
     pub(crate) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        // Exhaustive, so that a new field can't be overlooked.
+        // Destructure every field, so that a new field can't be left unredacted by accident.
         let Self { observed, context, node, blocked_destination } = self;
         observed
             .iter_mut()

@@ -134,7 +134,7 @@ impl fmt::Display for SlowPhase {
 pub enum Context {
     /// A flow step, numbered from 1.
     Step { number: usize, name: String },
-    /// The last attempt of a step with `until`.
+    /// The last attempt of a flow step that repeats until its `until` condition holds.
     Retries { tries: u64 },
     /// A streaming response that was read until the timeout.
     Stream { timeout: crate::duration::Span },

@@ -226,7 +226,7 @@ impl<T> Draft<T> {
     }
 }
 
-/// Appends `additional` to `problems`, skipping fields that already have a problem.
+/// Appends `new_problems` to `problems`, skipping fields that already have a problem.
 pub fn merge_problems(
     mut problems: Vec<FieldProblem>,
     additional: Vec<FieldProblem>,

@@ -1,7 +1,7 @@
 //! "Did you mean" suggestions for unknown fields.
 
-/// Maps field names used by other products to ours. A suggestion is only offered if its first
-/// segment is a known field.
+/// Maps field names used by other products to HyperVerge's field paths. A path is only suggested if
+/// its first segment is a valid field of the current object.
 const SYNONYMS: [(&str, &str); 19] = [
     ("type", "kind"),
     ("host", "target"),
@@ -26,8 +26,8 @@ const SYNONYMS: [(&str, &str); 19] = [
 /// Maximum number of known fields to list when there is no close match.
 const MAX_LISTED_FIELDS: usize = 40;
 
-/// Returns the error message for the unknown field `name`, suggesting an alternative from `known`
-/// if possible.
+/// Returns the error message for the unknown field `name`, suggesting an alternative from
+/// `known_fields` if possible.
 pub(super) fn unknown_field_message(name: &str, known: &[&str]) -> String {
     const MESSAGE_PREFIX: &str = "is not a known field";
     let normalised = normalise_name(name);
@@ -43,15 +43,15 @@ pub(super) fn unknown_field_message(name: &str, known: &[&str]) -> String {
     }
 }
 
-/// Returns the entry in `known` that `name` is most likely a misspelling of.
+/// Returns the entry in `candidates` that `name` is most likely a misspelling of.
 pub(crate) fn closest_match<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     let normalised = normalise_name(name);
     let distances = known.iter().map(|candidate| {
         (strsim::damerau_levenshtein(&normalise_name(candidate), &normalised), *candidate)
     });
     let (distance, closest) = distances.min()?;
-    // Scale the tolerance with length, because two edits can turn a short word into an unrelated
-    // one.
+    // Scale the allowed edit distance with the name's length, because two edits can turn a short
+    // word into an unrelated one.
     (distance <= (closest.len() / 4).clamp(1, 3)).then_some(closest)
 }
 

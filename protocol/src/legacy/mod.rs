@@ -23,11 +23,12 @@ pub fn node_of(message: &str) -> Option<&str> {
     (1..=NODE_BYTES).contains(&node.len()).then_some(node)
 }
 
-/// Returns what a check observed, such as `answers 500`. Values over `max_chars` are omitted.
+/// Extracts a short summary, such as `answers 500`, from a failure message. Values over `max_chars`
+/// are omitted.
 pub fn summary(reason: &str, message: &str, max_chars: usize) -> Option<String> {
     let reason = Reason::parse(reason);
 
-    // `the answer breaks the schema: $.id is missing (required)`
+    // Example message: `the answer breaks the schema: $.id is missing (required)`
     if reason == Some(Reason::Schema) {
         return Some(excerpt(
             message.strip_prefix("the answer ").unwrap_or(message),
@@ -35,7 +36,7 @@ pub fn summary(reason: &str, message: &str, max_chars: usize) -> Option<String> 
         ));
     }
 
-    // `1 of 3 addresses fails (192.0.2.7): answered 502, expected 200`
+    // Example message: `1 of 3 addresses fails (192.0.2.7): answered 502, expected 200`
     if reason == Some(Reason::SomeAddresses)
         && let Some((addresses, _)) = message.split_once("): ")
     {
@@ -51,7 +52,7 @@ pub fn summary(reason: &str, message: &str, max_chars: usize) -> Option<String> 
         .find_map(|(past, present)| Some(format!("{present}{}", value.strip_prefix(past)?)))
         .unwrap_or_else(|| value.to_owned());
 
-    // `took 950 ms, expected at most 500ms; mostly connecting (880 ms)`
+    // Example message: `took 950 ms, expected at most 500ms; mostly connecting (880 ms)`
     if reason == Some(Reason::Latency)
         && let Some((_, rest)) = rest.split_once("; mostly ")
         && let Some((phase, _)) = rest.split_once(" (")

@@ -1,16 +1,17 @@
-//! Uses released wording to find and redact the parts of a message that quote the target.
+//! Redacts messages from older agents, using their known wording to locate data received from the
+//! target.
 
 use crate::redaction::{AssertionValue, ELLIPSIS, redact_prose, redact_value};
 
 /// Separates a failed assertion from the values that it read.
 const VALUES: &str = "` is false: ";
-/// Precedes each string value.
+/// The text that precedes each string value in a failed assertion's message.
 const TEXT: &str = " is \"";
 
 /// Returns the message with its credentials masked, or `None` if it contains none.
 pub fn redact_message(message: &str) -> Option<String> {
     let shown = replace_values(message, redact_value).unwrap_or_else(|| {
-        // A message begins with the address and our explanation. The server's answer follows.
+        // Redact only the server's reply, which follows the address and the agent's explanation.
         let start = [": ", " ("].iter().filter_map(|lead| message.find(lead)).min();
         let (own, words) = message.split_at(start.unwrap_or(message.len()));
         format!("{own}{}", redact_prose(words))

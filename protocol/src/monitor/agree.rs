@@ -20,7 +20,8 @@ pub enum Aspect {
 }
 
 impl Aspect {
-    /// Checks that the monitor's kind reports this aspect. The error message says which kinds do.
+    /// Checks that the monitor's kind reports this property of the response. The error message says
+    /// which kinds do.
     fn check_supported(self, spec: &MonitorSpec) -> Result<(), &'static str> {
         let (is_supported, message) = match self {
             Self::Answers => (spec.kind == Kind::Dns, "needs kind dns"),

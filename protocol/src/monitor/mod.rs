@@ -175,7 +175,8 @@ const CONTROL_PLANE_POLICY_FIELDS: [&str; 2] = ["notify_after", "failure_rate"];
 /// Applies cross-field defaults and rewrites to a monitor document before it is deserialised.
 pub fn normalise(document: &mut Document) {
     percentage::move_percentages(document);
-    // Domain registries reject queries at the normal default interval.
+    // Check domains hourly by default, because registries reject queries as frequent as the usual
+    // default interval.
     document.default_to(("interval", "1h"), ("kind", "domain"));
 }
 
@@ -208,7 +209,7 @@ pub fn to_agent_json(json: String) -> String {
     serde_json::Value::Object(fields).to_string()
 }
 
-/// The rules that turn check results into a verdict.
+/// The rules that determine from check results whether a monitor is up or down.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]

@@ -33,8 +33,8 @@ pub struct Details {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub steps: Vec<StepResult>,
-    // Facts for the remaining monitor kinds. This must not be a doc comment, because the generated
-    // schema could then not be flattened.
+    // Details reported by the other monitor kinds. This must not be a doc comment, because the
+    // generated OpenAPI schema could then not be flattened.
     #[serde(flatten)]
     #[cfg_attr(feature = "openapi", schema(inline))]
     pub facts: KindFacts,

@@ -1,8 +1,8 @@
-//! Generic facts that a monitor kind declares in its own module, with their wire and JSON
-//! encodings.
+//! Facts: named result values, such as `ntp.offset`, that a monitor kind declares in its own
+//! module. Includes their wire and JSON encodings.
 //!
-//! HTTP, TLS, DNS and ICMP have dedicated messages in [`crate::wire`]. All newer kinds use this
-//! mechanism.
+//! HTTP, TLS, DNS and ICMP have dedicated messages in [`crate::wire`]. All newer kinds use facts
+//! instead.
 
 use super::Kind;
 use crate::limits::MAX_DETAIL_TEXT_BYTES;
@@ -10,7 +10,7 @@ use crate::wire;
 use serde::{Serialize, Serializer};
 use std::collections::BTreeMap;
 
-/// Describes a fact reported by a monitor kind.
+/// Describes a named value, such as `ntp.offset`, that a monitor kind reports in its results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FactInfo {
     /// The name used in assertions and on the wire, in the form `kind.field`, such as `ntp.offset`.
@@ -66,7 +66,7 @@ impl FactInfo {
     }
 }
 
-/// The facts reported by one check. Serialised as one JSON object per kind.
+/// The kind-specific values reported by one check. Serialised as one JSON object per monitor kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KindFacts(Vec<(&'static FactInfo, FactValue)>);
 

@@ -58,7 +58,8 @@ pub(crate) struct ProbeKind {
     pub(crate) login: Option<&'static LoginRules>,
     /// Validates this kind's section.
     pub(crate) validate: fn(&MonitorSpec, &mut Problems),
-    /// The facts that checks report in addition to phase timings.
+    /// The kind-specific values, such as `ntp.offset`, that checks report in addition to phase
+    /// timings.
     pub(crate) facts: &'static [&'static FactInfo],
     /// Failure reasons specific to this kind.
     pub(crate) reasons: &'static [&'static ReasonInfo],
@@ -155,7 +156,8 @@ impl Kind {
     }
 }
 
-/// Returns the facts declared by all kinds' modules.
+/// Returns the result values, such as `ntp.offset`, that the monitor kinds declare in their
+/// modules.
 pub(crate) fn facts() -> impl Iterator<Item = &'static FactInfo> {
     Kind::ALL.into_iter().flat_map(|kind| kind.info().facts).copied()
 }

@@ -8,7 +8,8 @@ pub struct ReasonInfo {
     /// The identifier used on the wire, in the database and in metrics, in the form
     /// `<kind>_<cause>`.
     pub word: &'static str,
-    /// An explanation for users, worded to follow "because".
+    /// An explanation for users, written to complete a sentence such as "the check failed because
+    /// …".
     pub meaning: &'static str,
 }
 

@@ -93,26 +93,26 @@ fn escape_unicode(text: &str, should_escape: impl Fn(char) -> bool, uppercase: b
     })
 }
 
-/// An HTML encoder's replacements for `"`, `'`, `/`, `+`, ``
-/// ` `` and `=`. All encoders treat `&`, `<` and `>` identically.
+/// An HTML encoder's replacements for a double quote, single quote, slash, plus sign, backtick and
+/// equals sign, in that order. All encoders treat `&`, `<` and `>` identically.
 type HtmlEscapes = [&'static str; 6];
 
 const HTML_ESCAPE_STYLES: [HtmlEscapes; 9] = [
     // Minimal escaping, as used for text content.
     ["\"", "'", "/", "+", "`", "="],
     ["&quot;", "&#39;", "/", "+", "`", "="],
-    // PHP.
+    // The escapes used by PHP.
     ["&quot;", "&#039;", "/", "+", "`", "="],
-    // XML.
+    // The escapes used in XML.
     ["&quot;", "&apos;", "/", "+", "`", "="],
-    // Python, React.
+    // The escapes used by Python and React.
     ["&quot;", "&#x27;", "/", "+", "`", "="],
-    // Go, in text and in attributes.
+    // The escapes used by Go, in text and in attributes respectively.
     ["&#34;", "&#39;", "/", "+", "`", "="],
     ["&#34;", "&#39;", "/", "&#43;", "&#96;", "="],
-    // OWASP.
+    // The escapes recommended by OWASP.
     ["&quot;", "&#x27;", "&#x2F;", "+", "`", "="],
-    // Mustache.
+    // The escapes used by Mustache.
     ["&quot;", "&#39;", "&#x2F;", "+", "&#x60;", "&#x3D;"],
 ];
 

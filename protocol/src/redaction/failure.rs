@@ -12,7 +12,8 @@ impl Redactor {
         let text = message.text.as_bytes();
         let secrets = self.find_secrets(text, &truncation_points(&message.text));
 
-        // The text is searched as a whole because a secret can span the boundary of a quote.
+        // Compute new offsets from the matches in the whole text, because a secret can start in one
+        // part of the message and end in another.
         let masked_prefix = |end: usize| {
             let prefix = text.get(..end).unwrap_or(text);
             String::from_utf8_lossy(&self.mask_ranges(prefix, &secrets)).into_owned()
@@ -45,7 +46,7 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
         Quotes::Anywhere => text = redact_unmarked(&text),
         Quotes::From(start) => text.replace_range(start.., &redact_prose(&text[start..])),
         Quotes::Values(values) => {
-            // In reverse, so that a replacement doesn't move the remaining ranges.
+            // Iterate in reverse, so that a replacement doesn't shift the remaining ranges.
             for QuotedValue { path, range } in values.into_iter().rev() {
                 let value =
                     AssertionValue { path: &path, text: &text[range.clone()], is_cut: false };
@@ -61,8 +62,10 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
     (text, metadata.details)
 }
 
-/// Searches before and after the first port number separately, because an address such as
-/// `auth.example:25` would otherwise look like the name of a secret followed by its value.
+/// Redacts text in which any part may contain secrets.
+///
+/// The text before and after the first port number is searched separately, because an address such
+/// as `auth.example:25` would otherwise look like the name of a secret followed by its value.
 fn redact_unmarked(text: &str) -> String {
     let secrets = spans(text, 0, false);
     let port_end = text.match_indices(':').find_map(|(colon, _)| {

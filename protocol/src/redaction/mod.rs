@@ -132,7 +132,8 @@ impl Redactor {
         matches
     }
 
-    /// Masks the sorted ranges in `found`, which may extend beyond `text`.
+    /// Replaces each of the sorted `secret_ranges` with the mask. The ranges may extend beyond
+    /// `text`.
     fn mask_ranges(&self, text: &[u8], found: &[Range<usize>]) -> Vec<u8> {
         let mut out = Vec::with_capacity(text.len());
         let mut cursor = 0;

@@ -5,8 +5,8 @@ use super::fields::span::redact_spans;
 use super::fields::{MARKER, json};
 use super::response_secrets::find_secrets;
 
-/// Temporarily replaces the mask during scanning. A field name that an agent has partly masked
-/// might have indicated a secret, so the replacement is itself a sensitive name.
+/// Stands in for `***` while a body is scanned. It contains the word "secret", so that a partly
+/// masked field name such as `new_***` is still treated as sensitive.
 const MASK_SENTINEL: &str = "__masked_secret__";
 /// The prefix of every JWT, which is `{"` encoded as Base64.
 const JWT_PREFIX: &str = "eyJ";

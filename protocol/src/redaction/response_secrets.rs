@@ -146,7 +146,8 @@ pub fn is_credential(word: &str) -> bool {
         }
 }
 
-/// Returns `true` if `value` is one of [`STATUS_WORDS`], or is JSON in which every string is.
+/// Returns `true` if `value` is one of [`STATUS_WORDS`], or is JSON whose strings are all status
+/// words.
 pub(super) fn is_status_value(value: &str) -> bool {
     fn collect_strings<'a>(json: &'a Value, strings: &mut Vec<&'a str>) {
         match json {

@@ -11,7 +11,8 @@ use crate::wire::{ResultRow, fact};
 /// Redacts a result row in place. Agents call this before sending a row, and the control plane
 /// calls it on behalf of older agents.
 pub fn redact_row(row: &mut ResultRow) {
-    // An agent that sends failure details has already redacted the row, and its wording is unknown.
+    // Skip rows with failure details: the agent has already redacted them, and the legacy parser
+    // doesn't know their message format.
     if row.details.as_ref().is_none_or(|details| details.failure_json.is_empty()) {
         redact_fields(row, None);
     }
@@ -71,8 +72,8 @@ pub fn redact_sample(sample: &[u8]) -> Option<Vec<u8>> {
     (redacted != text).then(|| truncate(redacted, MAX_SAMPLE_BYTES).into_bytes())
 }
 
-/// Builds a redactor for the secrets found in `sample`, so that unlabelled copies of them can be
-/// masked too.
+/// Builds a redactor for the secrets found in `sample`, so that they are also masked where they
+/// appear without a sensitive field name.
 fn redactor_for_sample(sample: &[u8]) -> Option<Redactor> {
     let text = Some(String::from_utf8_lossy(sample)).filter(|text| !text.is_empty())?;
     let spans = response_secrets::find_secrets(&text).into_iter();

@@ -15,8 +15,8 @@ use std::collections::BTreeMap;
 pub(super) const STACK_FRAME_BYTES: usize = 24 * 1024;
 pub(super) const STACK_BYTES: usize = 2 * MAX_SCHEMA_DEPTH * STACK_FRAME_BYTES;
 
-/// Maximum schema depth for which a [`CostBound`] is computed. A deeper bound would reserve too
-/// much stack for every response.
+/// Maximum schema depth for which a [`CostBound`] is computed. For deeper schemas, using the
+/// worst-case depth would reserve too much stack for every response.
 const MAX_BOUND_DEPTH: usize = 32;
 
 /// Keywords whose subschemas apply to the same value as their parent.
@@ -46,8 +46,8 @@ struct Node {
 #[derive(Debug)]
 pub(super) struct SchemaGraph(Vec<Node>);
 
-/// An upper bound on the cost of validating any response, which lets small responses skip step
-/// counting.
+/// An upper bound on a schema's validation cost per byte of input. Responses that are small enough
+/// to fit the budget under this bound need no cost estimate of their own.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct CostBound {
     steps_per_byte: u64,
@@ -55,8 +55,8 @@ pub(super) struct CostBound {
 }
 
 impl CostBound {
-    /// Returns the maximum validation depth, or `None` if `bytes` of JSON could exceed the step
-    /// budget.
+    /// Returns the maximum validation depth, or `None` if `input_bytes` of JSON could exceed the
+    /// step budget.
     pub(super) fn depth_for(self, bytes: usize) -> Option<usize> {
         (self.steps_per_byte.saturating_mul(bytes as u64) <= MAX_SCHEMA_STEPS).then_some(self.depth)
     }

@@ -30,7 +30,8 @@ pub(crate) fn checks_formats(source: &Value) -> bool {
     source[CHECK_FORMATS] == true
 }
 
-/// An error compiling a schema. The message is worded to follow a field name.
+/// An error compiling a schema. The error message is meant to be appended to the name of the
+/// invalid field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SchemaError {
     #[error("must be a JSON Schema, written as an object")]

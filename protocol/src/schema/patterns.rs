@@ -34,7 +34,8 @@ impl PatternBudget {
             return Err(SchemaError::Pattern(excerpt(source, MAX_EXCERPT_CHARS)));
         }
 
-        // Discount the worst case, because the engine rarely has all its states active at once.
+        // Charge only a fraction of the worst-case cost, because the regex engine rarely has all
+        // its states active at once.
         Ok(1 + pattern.steps(32) as u64 / 16)
     }
 }

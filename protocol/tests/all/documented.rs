@@ -49,7 +49,7 @@ fn documented_assertions_compile() {
     }
 }
 
-/// Fails if a fact is added without documentation.
+/// Fails if an expression variable is added without documentation.
 #[test]
 fn every_expression_variable_is_documented() {
     let text = read_doc_page("reference/assertions");

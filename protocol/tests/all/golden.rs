@@ -1,4 +1,4 @@
-//! Golden tests that pin the wire format of version 1 of the link protocol.
+//! Golden tests that pin version 1 of the wire format between agents and the control plane.
 //!
 //! Agents that are never upgraded keep using this format. Each file in `golden/v1/` contains one
 //! hex-encoded message, which must decode to the value below, and vice versa.

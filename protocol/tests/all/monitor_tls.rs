@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 const CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 const KEY: &str = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
 
-/// Returns the validation errors for a monitor of `kind`, each formatted as `<field> <rule>`.
+/// Returns the validation errors for a monitor of `kind`, each formatted as `<field> <message>`.
 fn validation_errors(kind: &str, overrides: &Value) -> Vec<String> {
     let target = match kind {
         "http" => "https://example.com/",
@@ -209,7 +209,8 @@ fn origin_scoped_tls_options_require_https_target() {
         assert_accepted("http", json!({ "target": "HTTPS://example.com/", "tls": tls }));
     }
 
-    // These options are allowed because they also apply after a redirect.
+    // `ca` and `min_version` are allowed with an HTTP target, because they also apply after a
+    // redirect.
     assert_accepted("http", with_http_target(json!({ "ca": CERTIFICATE, "min_version": "1.3" })));
 }
 

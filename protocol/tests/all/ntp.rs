@@ -1,5 +1,5 @@
-//! Tests for NTP monitors: validation, and the encoding of their facts between the agent and the
-//! API.
+//! Tests for NTP monitors: validation, and the encoding of their result details between the agent
+//! and the API.
 
 use hyperverge_protocol::expression::{Expression, Facts};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};

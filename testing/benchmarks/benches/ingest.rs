@@ -57,7 +57,8 @@ use tokio_util::sync::CancellationToken;
 /// Number of rows in a batch: one per monitor.
 const ROWS_PER_BATCH: usize = 1_000;
 const AGENT_COUNT: usize = 8;
-/// Number of past one-second slots available. This is more than any run can use.
+/// Number of one-second check intervals by which the schedule starts in the past. This is more than
+/// any run can use up.
 const PAST_SLOTS: i64 = 200_000;
 /// Number of monitors behind the shared upstream. This is more than fit in one batch.
 const UPSTREAM_MONITORS: usize = 2_800;
@@ -78,7 +79,7 @@ struct Fixture {
     agents: Vec<Agent>,
     monitors: Vec<MonitorId>,
     first_slot: i64,
-    /// Time between consecutive slots.
+    /// Time between consecutive checks of a monitor.
     interval: TimeDelta,
 }
 
@@ -252,8 +253,8 @@ impl Fixture {
         start.elapsed()
     }
 
-    /// Times batches with one result per monitor, in which `changing` monitors start failing and as
-    /// many recover.
+    /// Times batches with one result per monitor. In each batch, `changes_per_batch` monitors start
+    /// failing and the same number recover.
     async fn time_state_changes(&mut self, batches: u64, changing: usize) -> Duration {
         let mut total = Duration::ZERO;
         for _ in 0..batches {
@@ -268,8 +269,8 @@ impl Fixture {
         total
     }
 
-    /// Repeatedly fails all monitors for two slots and then recovers them. Returns the total time
-    /// spent on the first and on the second slot.
+    /// Repeatedly makes all monitors fail two consecutive checks and then recover. Returns the
+    /// total time spent ingesting the first failures and the second failures.
     async fn time_upstream_outage(&mut self, iterations: u64) -> [Duration; 2] {
         let mut total = [Duration::ZERO; 2];
         for _ in 0..iterations {

@@ -36,7 +36,7 @@ pub(crate) struct AgentRun {
     /// Wall-clock time at which the measurement window started.
     pub(crate) window_start_ms: i64,
     pub(crate) window_end_ms: i64,
-    /// Wall-clock time from which slots were due.
+    /// Wall-clock time from which checks were scheduled.
     pub(crate) schedule_start_ms: i64,
     /// All reported results, including those outside the window.
     pub(crate) results: AgentResults,
@@ -48,7 +48,7 @@ pub(crate) struct AgentRun {
 
 impl Agent {
     /// Runs `workload` on a new agent and measures it for `seconds`, starting `warm_up` after the
-    /// first slot is due.
+    /// first check is due.
     pub(crate) async fn run(
         &self,
         workload: Workload,
@@ -145,7 +145,8 @@ impl AgentRun {
         self.results.rows.iter().filter(|row| window_us.contains(&row.due_us)).copied().collect()
     }
 
-    /// Returns the missed slots within the window, as `(monitor, count)` pairs.
+    /// Returns how many scheduled checks were missed within the measurement window, as
+    /// `(monitor, count)` pairs.
     pub(crate) fn missed_by_monitor(&self) -> Vec<(u32, u64)> {
         let count_missed = |gap: &Gap| (gap.monitor, self.slots_within(gap));
         self.results.gaps.iter().map(count_missed).filter(|(_, slots)| *slots > 0).collect()
@@ -183,7 +184,7 @@ impl AgentRun {
         counts
     }
 
-    /// Counts the slots in `gap` that were due within the window.
+    /// Counts the missed checks in `gap` that were due within the measurement window.
     fn slots_within(&self, gap: &Gap) -> u64 {
         let slots = monitors::slots(gap.monitor, self.interval_ms, self.monitor_count);
         // Use the same half-open range as `rows`.

@@ -51,7 +51,8 @@ pub(crate) struct ProbeTimings {
     pub(crate) processing_ms: f64,
 }
 
-/// A measurement window, with probe counts that cover a slightly longer period.
+/// The exporter's measurements for one run. The probe counts cover a slightly longer period than
+/// `window`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ExporterRun {
     pub(crate) window: Window,

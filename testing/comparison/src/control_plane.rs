@@ -26,13 +26,13 @@ use tokio::sync::Notify;
 
 /// The region that the agent is enrolled in.
 pub(crate) const REGION: &str = "bench";
-/// Delay between the start of a session and the first slot.
+/// Delay between the start of a session and the first scheduled check.
 const STARTUP_DELAY: Duration = Duration::from_millis(1_500);
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 struct State {
-    /// Wall-clock time at which the first slot is due. Set once the agent accepts its assignments.
+    /// Wall-clock time at which the first check is due. Set once the agent accepts its assignments.
     accepted_start_ms: Option<i64>,
     offered_start_ms: i64,
     next_batch_by_lane: BTreeMap<i32, u64>,
@@ -104,7 +104,7 @@ impl MockControlPlane {
     }
 
     /// Waits until the agent accepts its assignments. Returns the wall-clock time, in milliseconds,
-    /// from which slots are due.
+    /// from which checks are scheduled.
     pub(crate) async fn wait_for_acceptance(&self) -> anyhow::Result<i64> {
         self.wait_until("the set is accepted", |state| state.accepted_start_ms).await
     }

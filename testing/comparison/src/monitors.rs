@@ -1,7 +1,7 @@
-//! Generates monitors and signed assignment sets for the agent under test.
+//! Generates monitors and signed assignments for the agent under test.
 //!
-//! Slots are anchored with the production logic (`Slots::staggered` and `on_tick`), so arrivals are as
-//! uneven as in a real region.
+//! Checks are scheduled with the production logic (`Slots::staggered` and `align_to_tick`), so
+//! requests arrive as unevenly as in a real region.
 
 use crate::clock;
 use bytes::Bytes;
@@ -47,8 +47,7 @@ impl Workload {
         self.specs.len() as f64 * 1_000.0 / self.interval_ms as f64
     }
 
-    /// Encodes the monitors as a signed assignment set for `agent`. No slot is due before
-    /// `start_ms`.
+    /// Encodes the monitors as signed assignments for `agent`. No check is due before `start_ms`.
     pub(crate) fn encode_frames(
         &self,
         key: &SigningKey,
@@ -81,7 +80,7 @@ impl Workload {
         Ok(encoded.collect::<Result<_, _>>()?)
     }
 
-    /// Encodes the assignments, splitting them into parts of the maximum size.
+    /// Encodes the assignments in chunks of at most `MAX_SET_PART_BYTES`.
     fn encode_parts(&self, start_ms: i64) -> Vec<Bytes> {
         let mut parts = Vec::new();
         let mut part = AssignmentPart::default();
@@ -130,8 +129,8 @@ pub(crate) fn slots(index: u32, interval_ms: u64, count: usize) -> Slots {
     .align_to_tick(count)
 }
 
-/// Returns the offset of the wall-clock time `at_ms` from the nearest slot. Positive values are
-/// late.
+/// Returns the offset of the wall-clock time `at_ms` from the nearest scheduled check time.
+/// Positive values are late.
 pub(crate) fn lateness_ms(slots: Slots, at_ms: f64) -> f64 {
     let interval = slots.interval_ms.as_millis() as f64;
     let offset = (at_ms - slots.anchor_ms.as_millis() as f64).rem_euclid(interval);

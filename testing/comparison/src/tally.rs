@@ -46,7 +46,7 @@ impl CheckRow {
     }
 }
 
-/// An inclusive range of slots that the agent missed.
+/// An inclusive range of scheduled checks that the agent missed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Gap {
     pub(crate) monitor: u32,

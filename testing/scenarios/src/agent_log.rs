@@ -13,7 +13,7 @@ const ACK_MESSAGE: &str = "batch acknowledged";
 /// A batch acknowledgement logged by an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BatchAck {
-    /// The spool lane: `live` or `backlog`.
+    /// The queue that the batch was sent from: `live` or `backlog`.
     pub lane: String,
     pub number: i64,
     pub stored: i64,

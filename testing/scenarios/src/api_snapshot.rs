@@ -9,10 +9,10 @@ const API_PREFIX: &str = "/api/v1/";
 /// The path of the OpenAPI document. It is recorded here, but compared by [`crate::contract`].
 pub const OPENAPI_PATH: &str = "openapi.json";
 
-/// Region fields that change even when no agent reports, because votes expire.
+/// Region fields that change even when no agent reports, because earlier results become stale.
 const EXPIRING_FIELDS: [&str; 4] = ["message", "reason", "since", "state"];
-/// Text fields of an explanation. They are generated on request, so their wording may change
-/// between versions.
+/// Text fields in responses from the `explain` endpoints. They are generated on request, so their
+/// wording may change between versions.
 const GENERATED_TEXT_FIELDS: [&str; 6] =
     ["arithmetic", "rebuilt_from", "summary", "unknown", "why", "with"];
 

@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Verifies that every result an agent logged as acknowledged is stored exactly once, and returns
-/// the number of slots checked.
+/// the number of results checked.
 ///
-/// `stored` is awaited after the logs are read, because the agents keep running.
+/// `stored_counts` is awaited after the logs are read, because the agents keep running.
 pub async fn verify_acknowledged_results(
     testbed: &Testbed,
     stored: impl Future<Output = Result<BTreeMap<Series, BTreeMap<i64, i64>>>>,
@@ -47,8 +47,8 @@ pub async fn verify_acknowledged_results(
     Ok(checked)
 }
 
-/// Verifies that each lane's batch numbers have no gaps, and that its counter follows the highest
-/// stored batch, so no later number was acknowledged.
+/// Verifies that the batch numbers stored for each agent queue have no gaps. The next expected
+/// number must directly follow the highest, which shows that no later batch was acknowledged.
 pub async fn verify_lane_counters(database: &Database) -> Result<()> {
     let lanes = database.lanes().await?;
     ensure!(!lanes.is_empty(), "no agent ever sent a batch");
@@ -60,8 +60,8 @@ pub async fn verify_lane_counters(database: &Database) -> Result<()> {
     Ok(())
 }
 
-/// Waits until there are `series_count` series, and every slot between the first and last of each
-/// has a result or is reported as missed.
+/// Waits until there are `series_count` result series with no gaps: every scheduled check between
+/// the first and last must have a result or be reported as missed.
 pub async fn wait_for_no_gaps(
     database: &Database,
     series_count: usize,

@@ -12,8 +12,8 @@ use uuid::Uuid;
 
 const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Advances every lane's next batch number by `count`, as if that many more batches had been
-/// stored.
+/// Advances the next expected batch number of every agent queue by `count`, as if that many more
+/// batches had been stored.
 pub async fn advance_lane_counters(path: &Path, count: i64) -> Result<()> {
     let options = SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT);
     let mut database = sqlx::SqliteConnection::connect_with(&options).await?;
@@ -52,7 +52,7 @@ pub struct Series {
     pub revision: i64,
 }
 
-/// The counter of an agent's lane, with statistics on its stored batches.
+/// Batch numbering statistics for one of an agent's upload queues (live or backlog).
 #[derive(Debug, Clone)]
 pub struct LaneStats {
     pub agent: String,
@@ -81,7 +81,8 @@ pub struct IncidentRow {
     pub verdict: String,
     pub resolved: bool,
     pub paged: bool,
-    /// The lead incident through which this incident's group is notified, if it is in a group.
+    /// The primary incident of this incident's group, which the group's notifications refer to.
+    /// `None` if the incident isn't grouped.
     pub lead: Option<Uuid>,
 }
 
@@ -89,14 +90,15 @@ pub struct IncidentRow {
 #[derive(Debug, Clone)]
 pub struct Check {
     pub region: String,
-    /// The confirmation round's ID, or the nil UUID for a scheduled check.
+    /// The ID of the confirmation request that triggered this check, or the nil UUID for a
+    /// scheduled check.
     pub confirmation_id: Uuid,
     pub index: i64,
     pub failed: bool,
     pub received_at: i64,
 }
 
-/// A region's order in a confirmation round, and its results.
+/// A request for one region to run confirmation checks, and its results.
 #[derive(Debug, Clone)]
 pub struct ConfirmationOrder {
     pub confirmation_id: Uuid,
@@ -104,7 +106,7 @@ pub struct ConfirmationOrder {
     pub sent: bool,
     pub failures: i64,
     pub successes: i64,
-    /// The outcome of the round, or `None` while it is in progress.
+    /// The overall outcome of the confirmation checks, or `None` while they are in progress.
     pub outcome: Option<String>,
 }
 
@@ -223,7 +225,7 @@ impl Database {
             .collect()
     }
 
-    /// Returns all confirmation orders for `monitor`, oldest round first.
+    /// Returns all per-region confirmation requests for `monitor`, oldest first.
     pub async fn confirmation_orders(&self, monitor: Uuid) -> Result<Vec<ConfirmationOrder>> {
         let rows = sqlx::query(
             "SELECT o.burst_id, g.name, o.sent_at IS NOT NULL, o.failures, o.successes, b.outcome \
@@ -260,7 +262,7 @@ impl Database {
         Ok(row.try_get(0)?)
     }
 
-    /// Returns the counter and batch statistics of every lane.
+    /// Returns batch numbering statistics for each agent's live and backlog queues.
     pub async fn lanes(&self) -> Result<Vec<LaneStats>> {
         let rows = sqlx::query(
             "SELECT l.agent_id, g.name, l.lane, l.next_number, count(b.number), min(b.number), max(b.number) \
@@ -313,7 +315,7 @@ impl Database {
         Ok(sqlx::query(sql).fetch_one(&self.0).await?.try_get(0)?)
     }
 
-    /// Counts the notification intents that are still pending.
+    /// Counts the notification requests that are still pending.
     pub async fn count_pending_intents(&self) -> Result<i64> {
         let row = sqlx::query("SELECT count(*) FROM page_intents WHERE settled_at IS NULL")
             .fetch_one(&self.0)

@@ -84,7 +84,8 @@ async fn record_installation(
     };
     let enrollment_token =
         if format >= 4 { Some(installation::populate_format_4(&mut testbed).await?) } else { None };
-    // Format 3 comes last, because the control plane must stop before its escalation finishes.
+    // Add the data for storage format 3 last, because it includes an alert escalation that must
+    // still be in progress when the control plane stops.
     if format >= 3 {
         installation::populate_format_3(&testbed).await?;
     }

@@ -1,5 +1,5 @@
-//! Runs HyperVerge as the four services of its predecessor: `api`, `scheduler`, `notifier` and an
-//! agent. They all share one environment that uses the predecessor's variables.
+//! Runs HyperVerge as four separate services, like the legacy system that it replaces: `api`,
+//! `scheduler`, `notifier` and an agent. They share one set of legacy environment variables.
 
 use crate::environment;
 use crate::postgres::ScratchDatabase;
@@ -53,7 +53,7 @@ impl Services {
         }
         workspace.agent_env = shared_env.clone();
 
-        // These settings have no equivalent in the predecessor.
+        // These settings have no legacy environment variable.
         let keys = dir.path().join("keys").display().to_string();
         for (name, value) in [
             ("HYPERVERGE_KEYS__DIR", keys),

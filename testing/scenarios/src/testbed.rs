@@ -133,8 +133,8 @@ impl Testbed {
             Deployment::Sqlite | Deployment::Postgres | Deployment::SplitRoles => None,
         };
         for (index, region) in setup.regions.into_iter().enumerate() {
-            // An enrolment token contains its issuer's addresses, so alternating issuers spreads
-            // the agents.
+            // Alternate the replica that issues each enrolment token, because an agent connects to
+            // its token's issuer.
             let issuer =
                 replica_client.as_ref().filter(|_| index % 2 == 1).unwrap_or(&testbed.client);
             let token = issuer.create_enrollment_token(region).await?;

@@ -93,7 +93,7 @@ async fn replace_control_plane(testbed: &mut Testbed, binary: PathBuf) -> Result
     print_line(&format!("today's control plane gives the same {} answers", recorded.len()));
     testbed.control_plane.terminate().await?;
 
-    // This sleep is the outage itself, so there is no condition to wait for.
+    // Sleep for a fixed time to simulate a control plane outage. There is no event to wait for.
     tokio::time::sleep(MIN_DOWNTIME.saturating_sub(downtime_start.elapsed())).await;
     testbed.control_plane.set_roles(None);
     testbed.control_plane.start().await?;
@@ -104,8 +104,8 @@ async fn replace_control_plane(testbed: &mut Testbed, binary: PathBuf) -> Result
     Ok(incidents)
 }
 
-/// Checks that agents keep reporting, no slot is lost, and every acknowledged result is stored
-/// exactly once.
+/// Checks that agents keep reporting, no scheduled check is lost, and every acknowledged result is
+/// stored exactly once.
 async fn check_results(testbed: &Testbed, database: &Database, label: &str) -> Result<()> {
     let monitor = testbed.find_id("monitors", RECOVERED_MONITOR).await?;
     testbed.wait_for_results(&monitor, &REGIONS, REPORTING_PERIOD, REPORTING_TIMEOUT).await?;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Totals across all runs in a campaign.
+/// Totals across all the generated scenarios that were run.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct Summary {
     pub seeds: u64,
@@ -26,7 +26,7 @@ pub struct Summary {
     pub votes_lost: u64,
     /// Number of monitor edits, pauses, resumptions and deletions.
     pub monitor_changes: u64,
-    /// Number of confirmation rounds skipped because of a limit.
+    /// Number of times that confirmation checks were skipped because a limit was reached.
     pub capped_confirmations: u64,
     pub coverage: CheckCoverage,
     /// The seeds that violated an invariant, each with its first violation.

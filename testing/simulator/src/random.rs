@@ -13,7 +13,7 @@ use uuid::Uuid;
 /// Identifies an independent random number stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stream {
-    /// Used for names and schedule phases.
+    /// Used for generated names and the time offsets of check schedules.
     World = 1,
     /// Used for check outcomes.
     Probes = 2,

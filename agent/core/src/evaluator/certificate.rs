@@ -124,7 +124,8 @@ fn check_validity(
             if chain_clause.is_empty() {
                 FailureMessage::mismatch(observed, format!("at least {required}"))
             } else {
-                // This is too long for an alert's subject, which shows the reason instead.
+                // Use a plain message, because this text is too long for an alert's subject line.
+                // The subject line shows the failure reason instead.
                 format!(
                     "the certificate{chain_clause} is good for {left}, expected at least {required}"
                 )

@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn header_values_share_one_step_budget() {
-        // Each value on its own is within the budget.
+        // Matching any single value stays within the regex step limit.
         let pattern = "(?:.{1,50}x){1,5}y";
         let values = |count: usize| vec!["x".repeat(1_000); count];
         let few = evaluate(pattern, values(2)).expect_err("no match");

@@ -45,7 +45,7 @@ pub(super) enum StartDecision {
 #[derive(Debug, Default)]
 struct Target {
     in_flight: usize,
-    /// Entries that are blocked by the per-target limit.
+    /// Monitors that are waiting because this host's concurrency limit has been reached.
     parked: SplitQueue,
 }
 
@@ -118,7 +118,8 @@ impl Admission {
         self.slow_in_flight += usize::from(is_slow);
     }
 
-    /// Counts a check that is still running from the previous assignment set against `target`.
+    /// Counts a check that started before the assignments changed towards the concurrency limit of
+    /// `target`.
     pub(super) fn restore_target_in_flight(&mut self, target: usize) {
         self.targets[target].in_flight += 1;
     }
@@ -150,7 +151,8 @@ impl Admission {
         self.remaining_starts = self.starts_per_tick;
     }
 
-    /// Adapts the start limit to the duration of a tick that left checks waiting.
+    /// Adjusts how many checks may start per scheduler tick, based on the duration of a tick that
+    /// hit that limit.
     pub(super) fn record_tick_duration(&mut self, elapsed_us: i64) {
         if elapsed_us > TARGET_TICK_US {
             self.starts_per_tick = (self.starts_per_tick / 2).max(MIN_STARTS_PER_TICK);
@@ -165,12 +167,13 @@ impl Admission {
         self.in_flight < self.limits.in_flight
     }
 
-    /// Returns `true` if a slot is blocked only by the per-tick start limit.
+    /// Returns `true` if a check is waiting only because this scheduler tick has already started
+    /// its maximum number of checks.
     pub(super) fn is_throttled(&self) -> bool {
         self.remaining_starts == 0 && self.has_capacity() && self.front().is_some()
     }
 
-    /// Decides whether a confirmation check of `target` can start ahead of the queued slots.
+    /// Decides whether a confirmation check of `target` can start ahead of the queued checks.
     pub(super) fn admit_confirmation(&self, target: usize) -> StartDecision {
         if !self.has_capacity() || self.targets[target].in_flight >= self.limits.per_target {
             return StartDecision::AtCapacity;
@@ -192,8 +195,8 @@ impl Admission {
         None
     }
 
-    /// Returns the first queue position that isn't blocked by the slow quota, and whether its
-    /// monitor is slow.
+    /// Returns the first queue position, and whether its monitor is slow. Slow monitors are skipped
+    /// if they have used up their share of the concurrency limit.
     fn front(&self) -> Option<(u64, bool)> {
         let fast =
             self.ready.fast.first_key_value().map(|(queue_position, _)| (*queue_position, false));
@@ -228,9 +231,10 @@ impl Admission {
         }
     }
 
-    /// Moves the first parked fast and slow entries of `target` back to the queue.
+    /// Requeues the first fast monitor and the first slow monitor that are waiting for the
+    /// concurrency limit of `target`.
     ///
-    /// Called when the target gains capacity, or when an unparked entry didn't use that capacity.
+    /// Called when the target gains capacity, or when a requeued monitor didn't use that capacity.
     pub(super) fn unpark(&mut self, target: usize) {
         for is_slow in [false, true] {
             if let Some((queue_position, entry_index)) =

@@ -28,13 +28,15 @@ use uuid::Uuid;
 const SPACING_MS: i64 = CONFIRMATION_SPACING.as_millis() as i64;
 const LIFETIME_MS: i64 = MAX_CONFIRMATION_TTL.as_millis() as i64;
 
-/// A verified order for a round of confirmation checks. Timestamps are in control plane time.
+/// A verified request to re-check a monitor several times to confirm a failure. Timestamps are in
+/// control plane time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConfirmationRound {
     pub id: Uuid,
     pub monitor: Uuid,
     pub revision: u64,
-    /// The round ends after this many failed checks. At least 1.
+    /// Number of failed checks after which the failure is confirmed and re-checking stops. At least
+    /// 1.
     pub max_failures: u32,
     /// No check starts before this time.
     pub requested_at_ms: i64,
@@ -42,15 +44,15 @@ pub struct ConfirmationRound {
     pub expires_ms: i64,
 }
 
-/// Identifies one check within a confirmation round.
+/// Identifies one of the checks run for a confirmation request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConfirmationCheck {
     pub id: Uuid,
-    /// One-based index of the check within its round.
+    /// One-based index among the checks run for the same confirmation request.
     pub index: u32,
 }
 
-/// The reason that a confirmation order was rejected.
+/// The reason that a request for confirmation checks was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, strum::VariantArray)]
 pub enum ConfirmationError {
     #[error("this order was already accepted")]
@@ -81,17 +83,17 @@ impl ConfirmationError {
     }
 }
 
-/// A confirmation round in progress.
+/// The progress of an accepted request for confirmation checks.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ActiveRound {
     pub(super) round: ConfirmationRound,
     /// Index of the monitor's entry in the schedule.
     pub(super) entry_index: usize,
     checks_started: u32,
-    /// Number of finished checks. All of them failed, since a success ends the round.
+    /// Number of failed checks so far. Successes aren't counted, because the first success ends the
+    /// confirmation.
     checks_failed: u32,
-    /// When the next check may start, or `None` if the running checks are enough to complete the
-    /// round.
+    /// When the next check may start, or `None` if all the requested checks have already started.
     next_check_ms: Option<i64>,
     /// When the monitor's running check will be old enough for a second check to overlap with it.
     overlap_at_ms: Option<i64>,
@@ -111,18 +113,18 @@ impl ActiveRound {
     }
 }
 
-/// The active confirmation rounds, and the order IDs needed to reject duplicates.
+/// The confirmation requests in progress, and the IDs of earlier requests for rejecting duplicates.
 #[derive(Debug, Default)]
 pub(super) struct Confirmations {
-    /// Unfinished rounds, in order of arrival.
+    /// Unfinished confirmation requests, in order of arrival.
     active: Vec<ActiveRound>,
-    /// The expiry time of each accepted order, keyed by order ID.
+    /// The expiry time of each accepted request, keyed by request ID.
     seen_orders: BTreeMap<Uuid, i64>,
 }
 
 impl Confirmations {
-    /// Accepts an order, replacing any active round for the same monitor. `entry` is the index of
-    /// the monitor's schedule entry.
+    /// Accepts a confirmation request, replacing any unfinished request for the same monitor.
+    /// `entry` is the index of the monitor's schedule entry.
     pub(super) fn accept(
         &mut self,
         round: ConfirmationRound,
@@ -130,7 +132,7 @@ impl Confirmations {
         now_ms: i64,
     ) -> Result<(), ConfirmationError> {
         self.remove_expired(now_ms);
-        // Retain order IDs past their expiry, because the clock may be stepped back.
+        // Retain request IDs past their expiry, because the clock may be stepped back.
         self.seen_orders.retain(|_, expires_ms| now_ms < expires_ms.saturating_add(LIFETIME_MS));
 
         if self.seen_orders.contains_key(&round.id) {
@@ -174,8 +176,8 @@ impl Confirmations {
         Ok(())
     }
 
-    /// Removes expired rounds, and rounds that now start far in the future because the clock was
-    /// stepped back.
+    /// Removes confirmation requests that have expired, or that now start far in the future because
+    /// the clock was stepped back.
     pub(super) fn remove_expired(&mut self, now_ms: i64) {
         let latest_start_ms = now_ms.saturating_add(MAX_CONFIRMATION_SKEW_MS);
         self.active.retain(|active| {
@@ -183,13 +185,13 @@ impl Confirmations {
         });
     }
 
-    /// Cancels all rounds. Their order IDs are retained for deduplication.
+    /// Cancels all confirmation requests. Their IDs are retained to detect duplicates.
     pub(super) fn cancel_all(&mut self) {
         self.active.clear();
     }
 
-    /// Updates entry indices after the assignment set changes. Rounds for which `find_entry`
-    /// returns `None` are cancelled.
+    /// Updates entry indices after the assignments change. Confirmation requests for which
+    /// `find_entry` returns `None` are cancelled.
     pub(super) fn reindex(&mut self, find_entry: impl Fn(Uuid, u64) -> Option<usize>) {
         self.active.retain_mut(|active| {
             let index = find_entry(active.round.monitor, active.round.revision);
@@ -202,7 +204,7 @@ impl Confirmations {
         &self.active
     }
 
-    /// Records the start of the next check in an active round.
+    /// Records that the next check of a confirmation request has started.
     pub(super) fn on_check_started(
         &mut self,
         round_index: usize,
@@ -231,7 +233,7 @@ impl Confirmations {
         too_soon
     }
 
-    /// Records a check's result. Does nothing if the round has already ended.
+    /// Records a check's result. Does nothing if its confirmation request has already ended.
     pub(super) fn on_check_finished(
         &mut self,
         check: ConfirmationCheck,

@@ -1,4 +1,5 @@
-//! The scheduling state of one assignment: its next slot, waiting slot and queue membership.
+//! The scheduling state of one assigned monitor: its next check, any check that is waiting to
+//! start, and the queues it is in.
 
 use super::{AssignedMonitor, Ticket};
 use crate::missed::{MissedRange, MissedReason};
@@ -7,21 +8,21 @@ use uuid::Uuid;
 
 const HANDOVER_LEAD_MS: i64 = ASSIGNMENT_LEAD_TIME.as_millis() as i64;
 
-/// A slot that is due and has not started.
+/// A scheduled check that is due but has not started.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WaitingSlot {
     pub(super) slot: i64,
     pub(super) due_ms: i64,
     pub(super) ticket: Ticket,
-    /// Whether the slot belongs in the rate-limited queue for late slots.
+    /// Whether the check belongs in the rate-limited queue for overdue checks.
     pub(super) is_late: bool,
-    /// Why the slot is late. Reported as the reason if the slot ends up being missed.
+    /// Why the check is overdue. Reported as the reason if the check ends up being missed.
     pub(super) late_reason: Option<MissedReason>,
-    /// The slot is missed if it hasn't started by this time.
+    /// The check is reported as missed if it hasn't started by this time.
     pub(super) deadline_ms: i64,
 }
 
-/// The queue that a waiting slot is in.
+/// The queue in which a due check waits to start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Queue {
     Ready,
@@ -31,9 +32,10 @@ pub(super) enum Queue {
 #[derive(Debug)]
 pub(super) struct Entry<C> {
     pub(super) assignment: AssignedMonitor<C>,
-    /// The first slot that is not yet due.
+    /// Sequence number of the first scheduled check that is not yet due.
     pub(super) next_slot: i64,
-    /// The last slot that this agent runs, set once the assignment has been removed.
+    /// Sequence number of the last check that this agent runs. Set once the monitor has been
+    /// unassigned.
     pub(super) last_slot: Option<i64>,
     pub(super) waiting: Option<WaitingSlot>,
     /// Number of running checks.
@@ -48,36 +50,39 @@ pub(super) struct Entry<C> {
     last_result_start_ms: i64,
     /// Index of the target host in the schedule's target list.
     pub(super) target_index: usize,
-    /// Whether slots elapsed while the agent was stopped or had no valid assignment set.
+    /// Whether checks became due while the agent was stopped or had no valid assignments.
     pub(super) was_inactive: bool,
-    /// The entry's position in the ready queue, which it keeps until one of its slots starts.
+    /// The entry's position in the ready queue, which it keeps until one of its scheduled checks
+    /// starts.
     pub(super) queue_position: Option<u64>,
     in_ready_queue: bool,
     in_late_queue: bool,
 }
 
 impl<C> AssignedMonitor<C> {
-    /// Returns the monitor ID and revision, which identify a sequence of slot numbers.
+    /// Returns the monitor ID and revision. Scheduled checks are numbered separately for each such
+    /// pair.
     pub(super) fn series_key(&self) -> (Uuid, u64) {
         (self.monitor, self.revision)
     }
 
-    /// Returns `true` if `other` uses the same slot numbering.
+    /// Returns `true` if `other` has the same monitor, revision and timing, so that its checks are
+    /// numbered identically.
     pub(super) fn is_same_series(&self, other: &Self) -> bool {
         (self.series_key(), self.anchor_ms, self.interval_ms)
             == (other.series_key(), other.anchor_ms, other.interval_ms)
     }
 
-    /// Returns this agent's last slot, given that a set issued at `issued_ms` moves the assignment
-    /// to another agent.
+    /// Returns the number of the last check that this agent runs if the monitor is reassigned to
+    /// another agent at `issued_ms`.
     pub(super) fn last_slot_before_handover(&self, issued_ms: i64) -> i64 {
         self.slot_at(issued_ms.saturating_add(HANDOVER_LEAD_MS.min(self.interval_ms)))
     }
 }
 
 impl<C> Entry<C> {
-    /// Creates an entry for a new assignment, skipping slots up to `resumed_ms`, which a previous
-    /// process already reported.
+    /// Creates an entry for a newly assigned monitor, skipping checks due up to
+    /// `reported_through_ms`, which a previous process already reported.
     pub(super) fn new(
         assignment: AssignedMonitor<C>,
         target_index: usize,
@@ -104,19 +109,20 @@ impl<C> Entry<C> {
         }
     }
 
-    /// Carries the entry over to a new set that still contains its assignment.
+    /// Updates the entry for a monitor that is still assigned after the assignments change.
     pub(super) fn carry_over(self, assignment: AssignedMonitor<C>, target_index: usize) -> Self {
-        // If no slot has been due yet, allow an earlier first slot, in case the clock was stepped
-        // back.
+        // If no check has been due yet, allow the first check to move earlier, in case the clock
+        // was stepped back.
         let has_started = self.next_slot > self.assignment.first_slot;
         let min_slot = if has_started { self.next_slot } else { i64::MIN };
         let next_slot = min_slot.max(assignment.first_slot);
         Self { assignment, next_slot, last_slot: None, target_index, ..self.reset_queue_state() }
     }
 
-    /// Sets the final slot of an assignment that is absent from the new set.
+    /// Sets the last check to run for a monitor that is no longer assigned to this agent.
     pub(super) fn retire(self, issued_ms: i64) -> Self {
-        // If an earlier set already removed the assignment, keep the final slot from that set.
+        // If an earlier update already unassigned the monitor, keep the last check that was chosen
+        // then.
         let last =
             self.last_slot.unwrap_or_else(|| self.assignment.last_slot_before_handover(issued_ms));
         Self { last_slot: Some(last), ..self.reset_queue_state() }
@@ -127,7 +133,7 @@ impl<C> Entry<C> {
         Self { in_flight: 0, in_ready_queue: false, in_late_queue: false, ..self }
     }
 
-    /// Returns `true` if the entry has no more slots to run.
+    /// Returns `true` if the entry has no more checks to run.
     pub(super) fn is_finished(&self) -> bool {
         self.waiting.is_none() && self.last_slot.is_some_and(|last| self.next_slot > last)
     }
@@ -139,17 +145,18 @@ impl<C> Entry<C> {
         self
     }
 
-    /// Continues from `old` when only a revision's timing changed, so that no slot runs twice.
+    /// Resumes from `old` when a monitor's timing changed but its revision didn't, so that no check
+    /// runs twice.
     pub(super) fn continue_from(mut self, old: &Self) -> Self {
         self.queue_position = old.queue_position;
         self.next_slot = self.next_slot.max(old.next_slot);
         self.inherit_status(old)
     }
 
-    /// Returns when the next slot is due.
+    /// Returns when the next check is due.
     ///
-    /// A retired entry is due once more after its last slot, so that a slot that is still waiting
-    /// can be reported as missed. After that, this returns `None`.
+    /// An unassigned monitor is due once more after its last check, so that a check that is still
+    /// waiting can be reported as missed. After that, this returns `None`.
     pub(super) fn next_due_ms(&self) -> Option<i64> {
         let has_next = self.last_slot.is_none_or(|last| self.next_slot <= last.saturating_add(1));
         has_next.then(|| self.assignment.due_ms(self.next_slot))
@@ -192,7 +199,7 @@ impl<C> Entry<C> {
         !std::mem::replace(is_queued, true)
     }
 
-    /// Marks the entry as removed from `queue`, and returns its waiting slot if that slot can
+    /// Marks the entry as removed from `queue`, and returns its waiting check if that check can
     /// start. If not, the entry keeps its queue position.
     pub(super) fn leave_queue(&mut self, queue: Queue) -> Option<WaitingSlot> {
         match queue {

@@ -50,7 +50,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
 use std::sync::Arc;
 use uuid::Uuid;
 
-/// A monitor ID and revision, which together identify one sequence of slot numbers.
+/// A monitor ID and revision. Scheduled checks are numbered separately for each such pair.
 type SeriesKey = (Uuid, u64);
 
 #[derive(Debug)]
@@ -59,7 +59,7 @@ struct RunningCheck {
     revision: u64,
     slot: i64,
     due_ms: i64,
-    /// Set if this is a confirmation check, which does not own a slot.
+    /// Set if this is an extra check to confirm a failure, rather than a regularly scheduled check.
     confirmation: Option<ConfirmationCheck>,
     started_boot_ms: i64,
     /// Whether the check counts against the quota for slow monitors.
@@ -77,31 +77,33 @@ struct RunningCheck {
 #[derive(Debug)]
 pub struct Schedule<C> {
     entries: Vec<Entry<C>>,
-    /// Min-heap of `(due time, entry index)` for each entry's next slot.
+    /// Min-heap of `(due time, entry index)` for each monitor's next scheduled check.
     upcoming: BinaryHeap<Reverse<(i64, usize)>>,
     admission: Admission,
-    /// Entries with a late slot, ordered so that the entry whose next slot is furthest away comes
-    /// first.
+    /// Monitors with an overdue check. The monitor whose next scheduled check is furthest away
+    /// comes first.
     late_queue: BTreeSet<(Reverse<i64>, usize)>,
-    /// When the next late slot may start.
+    /// When the next overdue check may start.
     next_late_start_ms: i64,
-    /// Delay between starting late slots of infrequent monitors.
+    /// Delay between starting the overdue checks of monitors with long intervals.
     late_spacing_ms: i64,
-    /// `(deadline, entry index, ticket)` of each waiting slot, in deadline order. Slots that are no
-    /// longer waiting are removed lazily from the front.
+    /// `(deadline, entry index, ticket)` of each check that is waiting to start, in deadline order.
+    /// Checks that are no longer waiting are removed lazily from the front.
     wait_deadlines: VecDeque<(i64, usize, Ticket)>,
     running: BTreeMap<Ticket, RunningCheck>,
     confirmations: Confirmations,
     /// Whether a confirmation check is blocked only by the per-tick start limit.
     is_confirmation_throttled: bool,
-    /// `(due time, ticket)` of each due slot that has neither finished nor been missed.
+    /// `(due time, ticket)` of each due check that has neither finished nor been reported as
+    /// missed.
     outstanding: BTreeSet<(i64, Ticket)>,
     effects: VecDeque<Effect<C>>,
     resume: ResumeState,
     next_ticket: u64,
     last_tick_ms: Option<i64>,
-    /// All slots due up to this time have been started, queued or reported as missed.
+    /// All checks due up to this time have been started, queued or reported as missed.
     processed_through_ms: Option<i64>,
+    /// When the monitor assignments expire, on the boot clock.
     expires_boot_ms: i64,
     idle: bool,
     stopped: bool,
@@ -133,7 +135,7 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Queues all slots that have become due, and starts as many as the limits allow.
+    /// Queues all checks that have become due, and starts as many as the limits allow.
     pub fn handle_timeout(&mut self, now: Now) {
         let clock_jumped =
             self.last_tick_ms.is_some_and(|last| now.control_ms - last > CLOCK_JUMP_THRESHOLD_MS);
@@ -152,7 +154,8 @@ impl<C: Clone> Schedule<C> {
         }
 
         if clock_jumped {
-            // Extend the deadlines of waiting slots, so that the jump doesn't make them expire.
+            // Extend the deadlines of waiting checks, so that the clock jump doesn't make them
+            // expire.
             self.clamp_deadlines((now.control_ms.saturating_add(MAX_SLOT_WAIT_MS), i64::MAX));
         }
         let reason = if clock_jumped { MissedReason::Suspend } else { MissedReason::Overload };
@@ -164,7 +167,8 @@ impl<C: Clone> Schedule<C> {
         self.expire_waiting_slots(now.control_ms);
     }
 
-    /// Accepts an order for confirmation checks. The caller must have verified its signature.
+    /// Accepts a request to confirm a monitor's failure with extra checks. The caller must have
+    /// verified the request's signature.
     pub fn handle_confirmation(
         &mut self,
         round: ConfirmationRound,
@@ -204,7 +208,8 @@ impl<C: Clone> Schedule<C> {
         })
     }
 
-    /// Records that a check has finished. Its row must already have been added to the next batch.
+    /// Records that a check has finished. Its result must already have been added to the next
+    /// batch.
     pub fn handle_finished(&mut self, ticket: Ticket, outcome: Outcome, now: Now) {
         self.finish(ticket, Some(is_success(outcome)), now);
     }
@@ -239,8 +244,8 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Records that a started check will produce no result, and reports its slot (if any) as
-    /// missed.
+    /// Records that a started check will produce no result. If it was a scheduled check, reports it
+    /// as missed.
     pub fn handle_abandoned(&mut self, ticket: Ticket, reason: MissedReason, now: Now) {
         let owns_slot =
             |running: &&RunningCheck| !running.is_stale && running.confirmation.is_none();
@@ -260,7 +265,7 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Discards all assignments without reporting their slots as missed. Call this when switching
+    /// Discards all assignments without reporting their checks as missed. Call this when switching
     /// to a different time source. Running checks may still finish.
     pub fn reset(&mut self, resume: ResumeState) {
         let running = std::mem::take(&mut self.running);
@@ -302,8 +307,8 @@ impl<C: Clone> Schedule<C> {
         [due, wait_deadline, late, confirmation].into_iter().flatten().min()
     }
 
-    /// Returns the latest time, up to `now_ms`, through which every due slot has finished or been
-    /// reported as missed. Returns `None` until the first assignment set is applied.
+    /// Returns the latest time, up to `now_ms`, through which every due check has finished or been
+    /// reported as missed. Returns `None` until the first assignments are applied.
     pub fn complete_through(&self, now_ms: i64) -> Option<i64> {
         let processed_through = self.processed_through_ms?.min(now_ms);
         let before_outstanding =
@@ -316,12 +321,12 @@ impl<C: Clone> Schedule<C> {
         self.running.keys().copied()
     }
 
-    /// Returns `true` if there is no valid assignment set.
+    /// Returns `true` if the agent's monitor assignments are missing or have expired.
     pub fn is_idle(&self) -> bool {
         self.idle
     }
 
-    /// Returns the number of assignments in the current set.
+    /// Returns the number of monitors currently assigned to this agent.
     pub fn assignment_count(&self) -> usize {
         self.entries.iter().filter(|entry| entry.last_slot.is_none()).count()
     }
@@ -356,8 +361,8 @@ impl<C: Clone> Schedule<C> {
         self.launch(entry_index, ticket, (slot, due_ms), None, now);
     }
 
-    /// Starts any due confirmation checks that the limits allow. They take priority over scheduled
-    /// slots.
+    /// Starts any due confirmation checks that the limits allow. They take priority over regularly
+    /// scheduled checks.
     fn start_confirmations(&mut self, now: Now) {
         self.is_confirmation_throttled = false;
         self.confirmations.remove_expired(now.control_ms);

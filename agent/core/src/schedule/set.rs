@@ -9,12 +9,12 @@ use std::sync::Arc;
 type TargetIndices = BTreeMap<Arc<str>, usize>;
 
 impl<C: Clone> Schedule<C> {
-    /// Applies an assignment set that was issued at `issued_ms` (control plane time) and is valid
-    /// until `expires_boot_ms`.
+    /// Applies monitor assignments that were issued at `issued_ms` (control plane time) and are
+    /// valid until `expires_boot_ms`.
     ///
-    /// Assignments with the same revision, anchor and interval keep their queue position. Removed
-    /// assignments and superseded revisions keep running until their successor's first slot, which
-    /// is derived from `issued_ms`.
+    /// Monitors whose revision and timing are unchanged keep their queue position. Unassigned
+    /// monitors and superseded revisions keep running until the new agent or revision takes over,
+    /// at a time derived from `issued_ms`.
     pub fn set_assignments(
         &mut self,
         set: Vec<AssignedMonitor<C>>,
@@ -52,7 +52,8 @@ impl<C: Clone> Schedule<C> {
             let mut entry = entry.retire(issued_ms);
             entry.target_index = intern_target(&mut targets, &entry.assignment.target);
             let last_slot = entry.last_slot.unwrap_or(i64::MAX);
-            // Slots after `last_slot` belong to another agent or revision.
+            // Checks after `last_slot` are run by another agent, or under a newer revision of the
+            // monitor.
             if let Some(waiting) = entry.waiting.take_if(|waiting| waiting.slot > last_slot) {
                 self.outstanding.remove(&(waiting.due_ms, waiting.ticket));
             }
@@ -66,7 +67,7 @@ impl<C: Clone> Schedule<C> {
         self.handle_timeout(now);
     }
 
-    /// Builds the entry for an assignment in the new set, reusing state from `old_entries` where
+    /// Builds the schedule entry for an assigned monitor, reusing state from `old_entries` where
     /// possible.
     fn build_entry(
         &mut self,
@@ -79,8 +80,8 @@ impl<C: Clone> Schedule<C> {
         let target = intern_target(targets, &assignment.target);
         match old_entries.remove(&series) {
             Some(entry) if entry.assignment.is_same_series(&assignment) => {
-                // The assignment may have been removed and re-added before its last slot. Report
-                // any skipped slots.
+                // The monitor may have been unassigned and then reassigned before its last check
+                // ran. Report any skipped checks as missed.
                 let last = entry.last_slot.map(|last| last.min(assignment.first_slot - 1));
                 if let Some(last) = last.filter(|last| entry.next_slot <= *last) {
                     let missed = entry.missed_range(entry.next_slot, last, MissedReason::Stopped);
@@ -149,15 +150,17 @@ impl<C: Clone> Schedule<C> {
 
     /// Handles control plane time stepping back to `now_ms`.
     ///
-    /// Slots after `now_ms` run again even if they were already reported, so that monitoring does
-    /// not pause. The control plane keeps the first result for each slot.
+    /// Checks scheduled after `now_ms` run again even if they were already reported, so that
+    /// monitoring does not pause. The control plane keeps the first result for each scheduled
+    /// check.
     pub(super) fn rewind(&mut self, now_ms: i64) {
         for entry_index in 0..self.entries.len() {
             let entry = &mut self.entries[entry_index];
             let latest = entry.assignment.slot_at(now_ms);
             let next = entry.next_slot.min(latest.saturating_add(1));
             entry.next_slot = next.max(entry.assignment.first_slot);
-            // End a retired assignment earlier, because its successor can now start earlier too.
+            // Stop checking an unassigned monitor earlier, because the agent or revision that takes
+            // over can now start earlier too.
             entry.last_slot = entry.last_slot.map(|last| last.min(latest));
             if let Some(waiting) = entry.waiting.take_if(|waiting| waiting.slot > latest) {
                 self.outstanding.remove(&(waiting.due_ms, waiting.ticket));
@@ -186,7 +189,7 @@ impl ResumeState {
         self.complete_through_ms = self.complete_through_ms.map(|through| through.min(now_ms));
     }
 
-    /// Removes a series' slots after `slot` from the set of already reported slots.
+    /// Forgets that a monitor revision's checks after number `slot` were already reported.
     fn forget_after(&mut self, (monitor, revision): SeriesKey, slot: i64) {
         let after = (monitor, revision, slot.saturating_add(1))..=(monitor, revision, i64::MAX);
         let future_slots: Vec<_> = self.reported_slots.range(after).copied().collect();

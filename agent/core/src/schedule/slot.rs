@@ -12,11 +12,11 @@ pub struct AssignedMonitor<C> {
     pub monitor: Uuid,
     pub revision: u64,
     pub anchor_ms: i64,
-    /// Time between slots. At least 1 ms.
+    /// Time between scheduled checks. At least 1 ms.
     pub interval_ms: i64,
-    /// The first slot this agent owns.
+    /// Sequence number of the first scheduled check that this agent runs.
     pub first_slot: i64,
-    /// Overrides the due time of the first slot, to start it partway through its interval.
+    /// Overrides the due time of the first check, to start it partway through its interval.
     pub first_due_ms: Option<i64>,
     /// The host to check. Monitors with the same host share a concurrency limit.
     pub target: Arc<str>,
@@ -24,7 +24,7 @@ pub struct AssignedMonitor<C> {
 }
 
 impl<C> AssignedMonitor<C> {
-    /// Returns the control plane time at which `slot` is due.
+    /// Returns the control plane time at which check number `slot` is due.
     pub fn due_ms(&self, slot: i64) -> i64 {
         let start = self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms.max(1)));
         let end = start.saturating_add(self.interval_ms);
@@ -32,7 +32,7 @@ impl<C> AssignedMonitor<C> {
         first.unwrap_or(start)
     }
 
-    /// Returns the latest slot that is due at `control_ms`.
+    /// Returns the number of the latest scheduled check that is due at `control_ms`.
     pub fn slot_at(&self, control_ms: i64) -> i64 {
         let slot = control_ms.saturating_sub(self.anchor_ms).div_euclid(self.interval_ms.max(1));
         if self.due_ms(slot) > control_ms { slot.saturating_sub(1) } else { slot }
@@ -46,13 +46,13 @@ pub struct Now {
     pub boot_ms: i64,
 }
 
-/// The slots that a previous process already reported. Slots in the future are ignored, because
-/// they imply that the clock was stepped back.
+/// The checks that a previous agent process already reported. Checks in the future are ignored,
+/// because they imply that the clock was stepped back.
 #[derive(Debug, Clone, Default)]
 pub struct ResumeState {
-    /// All slots up to this time have a spooled result or were reported as missed.
+    /// All checks due up to this time have a stored result or were reported as missed.
     pub complete_through_ms: Option<i64>,
-    /// Slots after `complete_through_ms` that are also in a sealed batch, as
+    /// Checks due after `complete_through_ms` that are already stored in a batch, as
     /// `(monitor, revision, slot)`.
     pub reported_slots: BTreeSet<(Uuid, u64, i64)>,
 }
@@ -67,7 +67,8 @@ pub struct DueCheck<C> {
     pub ticket: Ticket,
     pub monitor: Uuid,
     pub revision: u64,
-    /// The slot number. A confirmation check uses the latest slot that is due.
+    /// The sequence number of the scheduled check. A confirmation check uses the number of the
+    /// latest check that is due.
     pub slot: i64,
     /// When the check was due. A confirmation check uses its start time.
     pub due_ms: i64,

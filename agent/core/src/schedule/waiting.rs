@@ -1,4 +1,4 @@
-//! Queues slots as they become due, and expires those that wait too long.
+//! Queues scheduled checks as they become due, and expires those that wait too long.
 
 use super::{Entry, MissedReason, Queue, Schedule, WaitingSlot};
 use crate::limits::{
@@ -9,11 +9,12 @@ use crate::missed::MissedRange;
 use crate::schedule::Effect;
 use std::cmp::Reverse;
 
-/// Default delay between starting late slots. Idle time earns at most this much credit.
+/// Default delay between starting overdue checks. After an idle period, the rate limiter catches up
+/// by at most this much.
 const DEFAULT_LATE_SPACING_MS: i64 = 1_000 / LATE_STARTS_PER_SECOND;
 
 impl<C: Clone> Schedule<C> {
-    /// Queues every slot that is due. Skipped slots are reported as missed with `reason`.
+    /// Queues every check that is due. Skipped checks are reported as missed with `reason`.
     pub(super) fn queue_due_slots(&mut self, now_ms: i64, reason: MissedReason) {
         let previous_late_count = self.late_queue.len();
         while let Some(&Reverse((due_ms, entry_index))) = self.upcoming.peek() {
@@ -35,8 +36,8 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Advances one entry to `now_ms`, queueing its latest due slot and reporting older slots as
-    /// missed.
+    /// Advances one monitor to `now_ms`, queueing its latest due check and reporting older checks
+    /// as missed.
     fn advance_entry(&mut self, entry_index: usize, now_ms: i64, reason: MissedReason) {
         self.drop_waiting_slot(entry_index, reason);
         let entry = &mut self.entries[entry_index];
@@ -67,14 +68,15 @@ impl<C: Clone> Schedule<C> {
         self.enqueue(entry_index);
     }
 
-    /// Schedules a wakeup for the entry's next slot.
+    /// Schedules a wakeup for the monitor's next check.
     pub(super) fn schedule_next_slot(&mut self, entry_index: usize) {
         if let Some(due_ms) = self.entries[entry_index].next_due_ms() {
             self.upcoming.push(Reverse((due_ms, entry_index)));
         }
     }
 
-    /// Reports `first..=last` as missed, except for slots that a previous process already reported.
+    /// Reports the checks numbered `first..=last` as missed, except for those that a previous
+    /// process already reported.
     fn report_missed_range(
         &mut self,
         entry_index: usize,
@@ -104,7 +106,7 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Removes the entry's waiting slot, if any, and reports it as missed.
+    /// Removes the monitor's waiting check, if any, and reports it as missed.
     pub(super) fn drop_waiting_slot(&mut self, entry_index: usize, reason: MissedReason) {
         if let Some(waiting) = self.entries[entry_index].waiting.take() {
             let missed = self.to_missed(&self.entries[entry_index], waiting, reason);
@@ -113,8 +115,8 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Builds the missed range for a waiting slot. If the slot was late, the original cause
-    /// overrides `reason`.
+    /// Builds the missed-check record for a check that never started. If the check was overdue, the
+    /// cause of that delay overrides `reason`.
     pub(super) fn to_missed(
         &self,
         entry: &Entry<C>,
@@ -124,8 +126,8 @@ impl<C: Clone> Schedule<C> {
         entry.missed_range(waiting.slot, waiting.slot, waiting.late_reason.unwrap_or(reason))
     }
 
-    /// Reports slots that are past their deadline as missed. Their entries keep their queue
-    /// positions for the next slot.
+    /// Reports waiting checks that are past their deadline as missed. Each monitor keeps its queue
+    /// position for its next check.
     pub(super) fn expire_waiting_slots(&mut self, now_ms: i64) {
         while let Some(&(deadline_ms, entry_index, ticket)) = self.wait_deadlines.front() {
             let is_waiting =
@@ -140,7 +142,7 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Clamps every waiting slot's deadline to the given range, and rebuilds the deadline queue.
+    /// Clamps every waiting check's deadline to the given range, and rebuilds the deadline queue.
     pub(super) fn clamp_deadlines(&mut self, (min_ms, max_ms): (i64, i64)) {
         let mut deadlines = Vec::new();
         for (entry_index, entry) in self.entries.iter_mut().enumerate() {
@@ -153,7 +155,8 @@ impl<C: Clone> Schedule<C> {
         self.wait_deadlines = deadlines.into();
     }
 
-    /// Adds an entry to the ready or late queue, if it has a waiting slot and no running check.
+    /// Adds a monitor to the ready or overdue queue, if it has a waiting check and no running
+    /// check.
     pub(super) fn enqueue(&mut self, entry_index: usize) {
         let entry = &mut self.entries[entry_index];
         let Some(waiting) = entry.waiting else { return };
@@ -163,7 +166,7 @@ impl<C: Clone> Schedule<C> {
 
         if waiting.is_late {
             if entry.join_queue(Queue::Late) {
-                // Prioritise the entry whose next slot is furthest away.
+                // Prioritise the monitor whose next scheduled check is furthest away.
                 let next_ms = entry.assignment.due_ms(entry.next_slot);
                 self.late_queue.insert((Reverse(next_ms), entry_index));
             }
@@ -173,7 +176,7 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Moves late slots to the ready queue, subject to the rate limit.
+    /// Moves overdue checks to the ready queue, subject to the rate limit.
     pub(super) fn promote_late_slots(&mut self, now_ms: i64) {
         // Clamp the next start time, so that a suspend or clock step causes neither a burst of
         // starts nor a long wait.
@@ -194,8 +197,8 @@ impl<C: Clone> Schedule<C> {
     }
 }
 
-/// Returns `true` if the monitor's next slot is so far away that its late slot shouldn't be
-/// skipped.
+/// Returns `true` if the monitor's next scheduled check is so far away that its overdue check
+/// shouldn't be skipped.
 fn has_distant_next_slot(Reverse(next_ms): Reverse<i64>, now_ms: i64) -> bool {
     next_ms.saturating_sub(now_ms) > LONG_INTERVAL_MS
 }

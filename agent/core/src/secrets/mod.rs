@@ -73,8 +73,8 @@ impl Secrets {
         if received.is_empty() || self.exceeds_limit {
             return self.redact_fields(observation);
         }
-        // Search for both sets at once, because masking one secret inside another would expose the
-        // rest of the outer secret.
+        // Search for the configured and received secrets in one pass, because masking a secret that
+        // is inside another would expose the rest of the outer secret.
         let combined = [self.values.clone(), gather::from_received(received)].concat();
         Self::from_values(combined, usize::MAX).redact_fields(observation);
     }

@@ -1,4 +1,4 @@
-//! Tracks the unacknowledged and in-flight batches of one lane.
+//! Tracks the unacknowledged and in-flight batches of one upload queue (live or backlog).
 
 use std::collections::BTreeSet;
 
@@ -25,8 +25,8 @@ impl LaneSender {
         self.unacked.insert(number);
     }
 
-    /// Marks the next batch as in flight and returns its number, unless the window is full or the
-    /// lane is paused.
+    /// Marks the next batch as in flight and returns its number, unless the window is full or
+    /// sending is paused.
     pub(super) fn send_next(&mut self, window: usize, boot_ms: i64) -> Option<u64> {
         if self.in_flight.len() >= window || boot_ms < self.paused_until_ms {
             return None;
@@ -43,7 +43,7 @@ impl LaneSender {
         self.unacked.remove(&number)
     }
 
-    /// Pauses the lane, and then resends starting from `number`.
+    /// Pauses sending, and then resends starting from batch `number`.
     pub(super) fn resend_from(&mut self, number: u64, paused_until_ms: i64) {
         if self.is_in_flight(number) || number < self.cursor {
             self.cursor = self.cursor.min(number);
@@ -52,7 +52,7 @@ impl LaneSender {
         self.paused_until_ms = self.paused_until_ms.max(paused_until_ms);
     }
 
-    /// Pauses the lane, and then resends all batches that are in flight.
+    /// Pauses sending, and then resends all batches that are in flight.
     pub(super) fn resend_in_flight(&mut self, paused_until_ms: i64) {
         if let Some(first) = self.in_flight.first().copied() {
             self.resend_from(first, paused_until_ms);
@@ -67,14 +67,14 @@ impl LaneSender {
         self.unacked.contains(&number)
     }
 
-    /// Resets the lane, so that all unacknowledged batches are resent on the next connection.
+    /// Resets the send state, so that all unacknowledged batches are resent on the next connection.
     pub(super) fn rewind(&mut self) {
         self.in_flight.clear();
         self.cursor = 0;
         self.paused_until_ms = i64::MIN;
     }
 
-    /// Returns when the pause ends, if the lane is paused and has a batch to send.
+    /// Returns when sending resumes, if it is paused and a batch is waiting.
     pub(super) fn paused_until(&self, boot_ms: i64) -> Option<i64> {
         let sendable = self.unacked.range(self.cursor..).next().is_some();
         (sendable && boot_ms < self.paused_until_ms).then_some(self.paused_until_ms)

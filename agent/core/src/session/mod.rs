@@ -67,7 +67,7 @@ pub enum Effect {
         duplicates: u32,
         rejected: u32,
     },
-    /// A batch was permanently rejected, and its lane has been paused.
+    /// A batch was permanently rejected, and its upload queue has been paused.
     BatchRejected {
         lane: Lane,
         number: u64,
@@ -127,8 +127,8 @@ pub struct Session {
 }
 
 impl Session {
-    /// Creates a disconnected session from the sequence numbers of each lane's unacknowledged
-    /// batches.
+    /// Creates a disconnected session from the sequence numbers of the unacknowledged batches in
+    /// the live and backlog queues.
     pub fn new(
         live: impl IntoIterator<Item = u64>,
         backlog: impl IntoIterator<Item = u64>,
@@ -237,7 +237,7 @@ impl Session {
         }
     }
 
-    /// Handles an error from the control plane, by pausing a lane or closing the session.
+    /// Handles an error from the control plane, by pausing an upload queue or closing the session.
     pub fn handle_rejection(&mut self, rejection: &Refusal, boot_ms: i64) {
         let code = rejection.code();
         let message = rejection.message.clone();
@@ -282,13 +282,13 @@ impl Session {
         let expected = rejection.expected_number;
         let sender = self.lane_mut(lane);
         if !sender.is_in_flight(number) {
-            return; // Stale response: the lane has already been rewound.
+            return; // Stale response: the batch is already queued for resending.
         }
         if sender.contains(expected) {
             sender.resend_from(expected, boot_ms + SEQUENCE_MISMATCH_BACKOFF_MS);
         } else {
-            // Reconnect, so that the spool fills the gap when it reconciles with the next
-            // `Welcome`.
+            // Reconnect, because the handshake makes the spool fill the gap in its sequence
+            // numbers.
             self.close(DisconnectReason::SequenceMismatch);
         }
     }
@@ -312,15 +312,15 @@ impl Session {
         }
     }
 
-    /// Handles a spooled batch that can no longer be read. Reconnects, so that reconciliation fills
-    /// the gap.
+    /// Handles a spooled batch that can no longer be read. Reconnects, so that the handshake fills
+    /// the gap in the sequence numbers.
     pub fn handle_batch_lost(&mut self, lane: Lane, number: u64) {
         self.lane_mut(lane).acknowledge(number);
         self.close(DisconnectReason::SequenceMismatch);
     }
 
     /// Returns the next effect for the caller to perform. Batches are only sent if `has_capacity`
-    /// is set and their lane is not paused at `boot_ms`.
+    /// is set and their upload queue is not paused at `boot_ms`.
     pub fn poll_effect(&mut self, boot_ms: i64, has_capacity: bool) -> Option<Effect> {
         if let Some(effect) = self.effects.pop_front() {
             return Some(effect);

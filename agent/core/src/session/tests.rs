@@ -180,9 +180,9 @@ enum Step {
 }
 
 proptest! {
-    /// Uses a lossy link and a control plane that only accepts the next sequence number. Each lane
-    /// must be stored in order, only stored batches may be released, and every batch must
-    /// eventually arrive.
+    /// Uses a lossy link and a control plane that only accepts the next sequence number. Each
+    /// queue's batches must be stored in order, only stored batches may be released, and every
+    /// batch must eventually arrive.
     #[test]
     fn all_batches_arrive_in_order_over_lossy_link(
         steps in prop::collection::vec(prop_oneof![

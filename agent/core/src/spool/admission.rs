@@ -24,9 +24,9 @@ use uuid::Uuid;
 pub enum Admission {
     /// Keep all results.
     All,
-    /// Keep failures, and replace routine successes with gap records.
+    /// Keep failures, and record only that the successful results were dropped.
     FailuresOnly,
-    /// Keep no results. Their slots are tracked in memory as missed ranges.
+    /// Keep no results. Their checks are tracked in memory as missed.
     Nothing,
 }
 
@@ -58,10 +58,10 @@ impl Spool {
     }
 }
 
-/// Returns the rows that `admission` allows, and appends gap records for the others to `gaps`.
+/// Returns the results that `admission` allows, and records the others in `gaps` as missed checks.
 ///
 /// Successes are dropped first. Confirmation checks are kept as long as failures are, because the
-/// control plane is waiting for them. They have no slot, so dropping them leaves no gap.
+/// control plane is waiting for them. They aren't scheduled checks, so dropping them leaves no gap.
 pub fn apply_admission(
     rows: Vec<ResultRow>,
     admission: Admission,

@@ -1,28 +1,30 @@
-//! Assigns lanes and sequence numbers to batches.
+//! Assigns each batch a sequence number and a lane: the live or the backlog upload queue.
 
 use super::{SealedBatch, Spool};
 use crate::Lane;
 use crate::limits::{MAX_FILLER_BATCHES, MAX_LIVE_BATCHES};
 
-/// The result of comparing a lane with the sequence number that the control plane expects.
+/// The result of comparing an upload queue with the sequence number that the control plane expects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReconcileOutcome {
-    /// The lane can continue from the expected number.
+    /// Uploading can continue from the expected sequence number.
     InSync,
-    /// The control plane has batches from an earlier spool, so the lane skipped past them.
+    /// The control plane already has batches from an earlier spool, so the sequence number was
+    /// advanced past them.
     SkippedAhead { from: u64, to: u64 },
-    /// Batches `first..=last` were lost. They must be replaced with empty batches for the lane to
-    /// make progress.
+    /// Batches `first..=last` were lost. They must be replaced with empty batches before uploading
+    /// can continue.
     FillGap { first: u64, last: u64 },
     /// The gap is too large to fill, and needs operator intervention.
     GapTooLarge { expected: u64, first_available: u64 },
 }
 
 impl Spool {
-    /// Chooses the lane for a new batch.
+    /// Chooses whether a new batch goes into the live or the backlog upload queue.
     ///
-    /// The last position in the live lane is reserved for a batch that carries `complete_through`,
-    /// because that value must not be delayed behind the backlog.
+    /// The last position in the live queue is reserved for a batch that carries `complete_through`
+    /// (the time up to which results are complete), because that value must not be delayed behind
+    /// the backlog.
     pub fn choose_lane(&self, session_established: bool, has_complete_through: bool) -> Lane {
         let capacity = if has_complete_through { MAX_LIVE_BATCHES } else { MAX_LIVE_BATCHES - 1 };
         if session_established && self.live.unacked.len() < capacity {
@@ -32,8 +34,8 @@ impl Spool {
         }
     }
 
-    /// Returns the `complete_through` that a batch in `lane` may report, given that all results up
-    /// to `through` are sealed.
+    /// Returns the time up to which a batch in `lane` may report results as complete, given that
+    /// all results up to `written_through_ms` are in batches.
     ///
     /// Live batches overtake the backlog, so they can only report up to the start of the backlog.
     /// Otherwise the control plane would treat failures that are still in the backlog as successes.

@@ -34,10 +34,11 @@ pub struct SealedBatch {
     pub offset: u64,
     pub bytes: u64,
     pub rows: u32,
-    /// The control plane time at which the batch was sealed, or 0 if the clock was not
+    /// The control plane time at which the batch was written, or 0 if the clock was not
     /// synchronised.
     pub sealed_ms: i64,
-    /// The latest due time of any row, or `i64::MIN` if there are no dated rows.
+    /// The latest due time of any check in the batch, or `i64::MIN` if none ran with a synchronised
+    /// clock.
     pub max_due_ms: i64,
     pub complete_through_ms: Option<i64>,
 }
@@ -64,10 +65,10 @@ pub struct Spool {
     segments: BTreeMap<u64, Segment>,
     bytes: u64,
     complete_through_ms: Option<i64>,
-    /// The most recent `complete_through` value in any sealed batch.
+    /// The time up to which results are complete, according to the latest batch that specifies one.
     sealed_through_ms: Option<i64>,
-    /// All results up to this time were sealed before the oldest backlog batch. `None` if unknown,
-    /// or if the backlog is empty.
+    /// All results up to this time were written before the oldest batch in the backlog queue.
+    /// `None` if unknown, or if the backlog is empty.
     backlog_start_ms: Option<i64>,
 }
 
@@ -131,7 +132,7 @@ impl Spool {
     }
 
     /// Removes a batch that failed to sync and was truncated from the file. Only the latest batch
-    /// in a lane can be rolled back.
+    /// in each upload queue can be rolled back.
     pub fn roll_back(&mut self, batch: &SealedBatch) {
         let lane = self.lane_mut(batch.lane);
         if lane.unacked.remove(&batch.number).is_none() {
@@ -141,8 +142,8 @@ impl Spool {
             lane.next_number = batch.number;
         }
 
-        // The batch's `complete_through` no longer holds, because its slots will be reported as
-        // missed later.
+        // Results are no longer known to be complete up to this batch, because its checks will be
+        // reported as missed later.
         self.sealed_through_ms = None;
         self.bytes -= batch.bytes;
         if let Some(segment) = self.segments.get_mut(&batch.segment) {
@@ -186,13 +187,13 @@ impl Spool {
         self.bytes
     }
 
-    /// Returns the highest `complete_through` that has been synced to disk.
+    /// Returns the latest time up to which all results have been synced to disk.
     pub fn complete_through_ms(&self) -> Option<i64> {
         self.complete_through_ms
     }
 
-    /// Records the `complete_through` of a synced batch, which was sealed at `sealed_ms` (control
-    /// plane time).
+    /// Records that all results up to `complete_through_ms` are on disk, as of a batch written at
+    /// `sealed_ms` (control plane time).
     ///
     /// The previous value is discarded if it is well after `sealed_ms`, because the clock must have
     /// been stepped back.

@@ -1,4 +1,4 @@
-//! Tests for the spool's sequence numbers, lanes and admission policy.
+//! Tests for the spool's sequence numbers, upload queues and behaviour when full.
 
 use super::*;
 use crate::limits::MAX_LIVE_BATCHES;
@@ -157,8 +157,9 @@ fn reconcile_skips_ahead_or_fills_gaps() {
 }
 
 proptest! {
-    /// Sequence numbers are consecutive in each lane, byte counts are consistent, and a segment is
-    /// kept while it has an unacknowledged batch or rows after `complete_through`.
+    /// Sequence numbers are consecutive in each upload queue, byte counts are consistent, and a
+    /// segment is kept while it has an unacknowledged batch or results newer than the progress
+    /// watermark.
     #[test]
     fn numbers_are_consecutive_and_unacked_segments_are_kept(
         steps in prop::collection::vec((0u8..3, any::<bool>(), 1u64..2_000_000), 1..200),

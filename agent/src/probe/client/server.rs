@@ -76,8 +76,8 @@ impl Server {
 
         let result = self.run_exchange(dialogue, &mut conn, deadline, observation).await;
         conn.record_timings(observation);
-        // Don't keep a sample on failure, because responses may contain details of the user's
-        // account.
+        // Don't store a response excerpt on failure, because responses may contain details of the
+        // user's account.
         result?;
         Ok(self.evaluator.evaluate(
             observation,

@@ -24,7 +24,7 @@ pub(super) struct Reply {
     pub(super) opaque_record_count: usize,
     /// Data of the NS and SOA records in the authority section.
     pub(super) authority: Vec<String>,
-    /// The records in zone file format, used as the check's sample.
+    /// The records in zone file format, stored with the result as an excerpt of the response.
     pub(super) sample: Vec<u8>,
     /// Every IP address in the response, regardless of owner name.
     pub(super) addresses: Vec<IpAddr>,

@@ -21,7 +21,7 @@ pub struct NameServers {
 }
 
 impl NameServers {
-    /// Reads the name servers from `resolv.conf`. Their responses are recorded in `last_response`.
+    /// Reads the name servers from `resolv.conf`. Their responses are recorded in `health`.
     pub fn from_system(last_response: NameServerHealth) -> Self {
         Self {
             servers: WatchedFile::new(&[Path::new(RESOLV_CONF)], read_resolv_conf),

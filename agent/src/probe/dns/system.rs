@@ -75,7 +75,8 @@ impl DnsProbe {
         }
 
         context.0.egress.check_addresses(&reply.addresses).map_err(|error| {
-            // Also withhold the response size and the server's address.
+            // Clear the response size and the server's address, so that nothing about the blocked
+            // response is revealed.
             (observation.body_bytes, observation.address) = (0, None);
             denied_name_failure(&self.target, &error)
         })?;

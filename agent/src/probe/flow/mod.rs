@@ -141,10 +141,10 @@ fn merge(total: &mut Observation, step: Observation) {
     if let Some(details) = step.details {
         let merged = total.details_mut();
         merged.tls = merged.tls.take().or(details.tls);
-        // Only the step that failed has headers.
+        // Response headers are only recorded for a step that failed.
         merged.http = details.http.filter(|http| !http.headers.is_empty());
     }
-    // Only the step that failed has a sample.
+    // An excerpt of the body is only recorded for a step that failed.
     total.sample = step.sample;
     total.status = step.status.or(total.status);
     total.address = step.address.or(total.address);

@@ -159,8 +159,8 @@ impl Step {
                     }
                     last_pending = Some(last);
                 }
-                // Report the unmet condition, which is more useful than the final attempt's
-                // timeout.
+                // Report the step's unmet `until` condition, which is more useful than the final
+                // attempt's timeout.
                 Err(_) if remaining.is_zero() => {
                     return last_pending.unwrap_or((observation, result));
                 }

@@ -38,8 +38,8 @@ pub(super) struct Meter {
 pub(super) enum ResponseTooLarge {
     #[error("the head of the answer does not end")]
     Head,
-    /// The data after the headers is not body content or decodes to nothing. A real body would
-    /// already have been truncated at its size limit.
+    /// Too much data followed the headers without producing body content. Real content would
+    /// already have been truncated at the body size limit.
     #[error("the answer does not end")]
     Body,
 }

@@ -201,7 +201,7 @@ impl IcmpProbe {
         Ok(interleave_families(&addresses).collect::<Vec<_>>().into())
     }
 
-    /// Starts a round with the first address that is reachable from this host.
+    /// Starts pinging the first address that is reachable from this host.
     fn start_first_reachable(
         &self,
         context: &ProbeContext,
@@ -309,7 +309,7 @@ impl IcmpProbe {
     }
 }
 
-/// Waits until the deadline for a round's outstanding responses.
+/// Waits for responses to the outstanding echo requests, up to the deadline.
 async fn wait_for_responses(round: &PingRound, deadline: &mut Deadline<'_>) {
     if deadline.run_phase(Phase::Processing, round.wait_until_complete()).await.is_err() {
         round.drain_socket();

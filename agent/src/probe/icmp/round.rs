@@ -86,7 +86,7 @@ impl Drop for PingRound {
 }
 
 impl PingRound {
-    /// Creates a round of `request_count` requests without sending any.
+    /// Prepares a series of `request_count` echo requests without sending any.
     pub(super) fn new(
         socket: Arc<PingSocket>,
         address: IpAddr,
@@ -140,8 +140,8 @@ impl PingRound {
         self.socket.is_broken()
     }
 
-    /// Returns `true` if the kernel dropped packets during this round, so responses may have been
-    /// lost.
+    /// Returns `true` if the kernel has dropped packets since these pings started, so responses may
+    /// have been lost.
     pub(super) fn has_overflowed(&self) -> bool {
         self.socket.drop_count() != self.initial_drop_count
     }
@@ -165,7 +165,7 @@ impl PingRound {
     }
 }
 
-/// The result of a round.
+/// The result of pinging one address.
 #[derive(Debug)]
 pub(super) struct PingSummary {
     pub(super) stats: IcmpFacts,

@@ -305,7 +305,8 @@ fn register(socket: Socket) -> io::Result<AsyncFd<Socket>> {
     AsyncFd::with_interest(socket, Interest::READABLE | Interest::ERROR)
 }
 
-/// Returns the serial number of the latest request that matches an ICMP error without a token.
+/// Returns the serial number of the latest request that matches an ICMP error by sequence number
+/// and destination. Used when the error doesn't include the request's payload.
 fn find_by_sequence(
     in_flight: &BTreeMap<u64, InFlightRequest>,
     quoted: &QuotedRequest,

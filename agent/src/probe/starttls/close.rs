@@ -74,7 +74,7 @@ pub async fn send_quit(
     conn.check_untimed_result(result)
 }
 
-/// Runs `closing` with a timeout. Timing out isn't treated as an error.
+/// Runs `close_future` with a timeout. Timing out isn't treated as an error.
 async fn with_close_timeout(
     closing: impl Future<Output = io::Result<()>>,
     deadline: &Deadline<'_>,

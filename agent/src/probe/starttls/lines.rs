@@ -21,8 +21,8 @@ enum ExpectedResponse {
     /// The final line starts with this code and a space. A multi-line response opens with the code
     /// and a hyphen (RFC 959, section 4.2).
     Code(&'static str),
-    /// Holds the tag that marks the final line, and the prefix that this line has on success.
-    /// Untagged lines are skipped.
+    /// An IMAP-style response. The first field is the tag that starts the final line, and the
+    /// second is the prefix of that line on success. Untagged lines are skipped.
     Tagged(&'static str, &'static str),
     /// The response is a single line with this prefix.
     Line(&'static str),

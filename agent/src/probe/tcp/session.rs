@@ -124,7 +124,8 @@ impl Session {
         }
         self.steps.run(conn, self.tls.as_ref(), deadline, observation).await?;
 
-        // Close the session cleanly, unless the monitor has steps and is responsible for doing so.
+        // Close the session cleanly, unless the monitor defines `tcp.steps`, which must then close
+        // the session themselves.
         match self.tls_mode {
             _ if !self.steps.is_empty() => {}
             TlsMode::StartTls(protocol) => {

@@ -29,7 +29,8 @@ pub(super) fn supported() -> WebPkiSupportedAlgorithms {
             };
             *algorithms = [*algorithms, &[extra]].concat().leak();
         }
-        // TLS 1.3 uses only the first algorithm, so that one must match the scheme's name.
+        // Put P-521 with SHA-512 first, because TLS 1.3 uses only the first algorithm listed for a
+        // scheme.
         mapping.push((SignatureScheme::ECDSA_NISTP521_SHA512, &EXTRA_ALGORITHMS[..3]));
         let combined = [defaults.all, &EXTRA_ALGORITHMS].concat();
         WebPkiSupportedAlgorithms { all: combined.leak(), mapping: mapping.leak() }

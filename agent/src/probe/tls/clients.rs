@@ -80,10 +80,8 @@ impl TlsClients {
         }
     }
 
-    /// Returns a client for a monitor's TLS `options` that offers `protocols` with ALPN (see
-    /// [`super::alpn`]). Certificates are verified if `verify` is set.
-    ///
-    /// The caller is responsible for `options.verify`, `options.alpn` and `options.starttls`.
+    /// This method ignores `options.verify`, `options.alpn` and `options.starttls`, which the
+    /// caller must apply.
     pub fn client(
         &self,
         options: &TlsOptions,

@@ -12,7 +12,8 @@ use x509_parser::certificate::X509Certificate;
 /// Details of the certificate chain presented by a server.
 #[derive(Debug, Clone)]
 pub(super) struct ChainInfo {
-    /// Details of the chain formed by matching issuer and subject names.
+    /// Certificate details for the unverified chain, which is built by following issuer names from
+    /// the leaf.
     facts: TlsFacts,
     /// The expiry of each non-leaf certificate in the order sent, or `None` if it couldn't be
     /// parsed.
@@ -38,7 +39,7 @@ impl ChainInfo {
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
     ) -> Option<Self> {
-        // The chain excludes certificates that the leaf doesn't depend on.
+        // `Chain::parse` skips certificates that aren't direct or indirect issuers of the leaf.
         let chain = Chain::parse(leaf, intermediates);
         let parsed = chain.leaf()?;
         let mut facts = TlsFacts {
@@ -78,8 +79,8 @@ impl ChainInfo {
     }
 }
 
-/// Sets the chain's expiry to that of the leaf or the `earliest` expiring issuer, whichever is
-/// sooner.
+/// Sets the chain's expiry to the earlier of the leaf's expiry and `issuer_expiry`, the first
+/// expiry among its issuers.
 fn set_chain_expiry(facts: &mut TlsFacts, earliest: Option<&Expiry>) {
     match earliest.filter(|expiry| expiry.expires_secs < facts.leaf_expires_s) {
         Some(expiry) => {

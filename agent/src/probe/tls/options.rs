@@ -61,7 +61,7 @@ fn protocol_versions(min_version: TlsVersion) -> &'static [&'static SupportedPro
 }
 
 /// Builds the shared client configuration. Each handshake supplies its own server name and
-/// recorder.
+/// `HandshakeRecorder`.
 pub(super) fn build_config(
     (provider, time): (&Arc<CryptoProvider>, &Arc<ControlTime>),
     options: &TlsOptions,

@@ -100,14 +100,14 @@ impl CertRejection {
             }
             E::Revoked => Self::new(Reason::TlsRevoked, "was revoked"),
             E::UnknownIssuer => chain.explain_untrusted(),
-            // webpki stopped at some other violation, but it is more useful to report that the
+            // webpki reported a different error, but it is more useful to report that the
             // certificate is self-signed and untrusted.
             E::Other(_) if chain.is_self_signed() => chain.explain_untrusted(),
             error if is_unsupported_algorithm(error) => {
                 chain.find_weakness().unwrap_or_else(|| Self::unsupported_algorithm(is_private_ca))
             }
-            // Unless the chain is weak, a bad signature means that a CA has changed its key but
-            // kept its name.
+            // Unless the chain uses a weak key or algorithm, a bad signature means that a CA has
+            // changed its key but kept its name.
             E::BadSignature => chain.find_weakness().unwrap_or_else(|| {
                 Self::new(Reason::TlsUnknownIssuer, "is not signed by the authority it names")
             }),

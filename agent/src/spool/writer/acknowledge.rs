@@ -38,8 +38,8 @@ impl Writer {
     }
 }
 
-/// Formats a batch's slots as JSON (`[[monitor, revision, slot], …]`), skipping confirmation
-/// checks.
+/// Formats a batch's scheduled checks as JSON (`[[monitor, revision, slot], …]`), skipping
+/// confirmation checks.
 fn format_slots(envelope: Option<&Bytes>) -> String {
     let batch = envelope.and_then(recover::decode_batch).unwrap_or_default();
     let slots: Vec<_> = batch

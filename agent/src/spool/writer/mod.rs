@@ -145,7 +145,7 @@ impl Writer {
     fn try_save_meta(&mut self) -> io::Result<()> {
         self.meta_saved_ms = crate::clock::boot_ms();
         if !self.numbers_known {
-            return Ok(()); // Saving would make unverified numbers look valid.
+            return Ok(()); // Saving would make unverified sequence numbers look valid.
         }
 
         let lane = |lane| LaneMeta {

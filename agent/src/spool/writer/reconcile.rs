@@ -1,4 +1,4 @@
-//! Aligns each lane's sequence numbers with those the control plane expects.
+//! Aligns the spool's sequence numbers with those the control plane expects.
 
 use super::Writer;
 use crate::spool::Reconciliation;
@@ -44,8 +44,8 @@ impl Writer {
         outcome
     }
 
-    /// Seals empty batches to replace batches that were lost before being acknowledged, so that the
-    /// gap doesn't block the lane.
+    /// Writes empty batches to replace batches that were lost before being acknowledged, so that
+    /// the gap in sequence numbers doesn't block later batches.
     fn fill_gap(&mut self, lane: Lane, first: u64, last: u64, outcome: &mut Reconciliation) {
         warn!(
             lane = lane.as_str(),

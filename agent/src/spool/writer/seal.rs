@@ -33,8 +33,8 @@ impl Writer {
         let mut dropped_any = false;
 
         for mut draft in request.drafts {
-            // `complete_through_ms` covers every draft in the request, so it no longer holds once a
-            // draft is dropped.
+            // `complete_through_ms` promises that the results of every draft in the request are
+            // included, so clear it once a draft is dropped.
             if dropped_any {
                 draft.complete_through_ms = None;
             }
@@ -87,7 +87,8 @@ impl Writer {
         self.spool.admit(bytes, now_ms.unwrap_or(0))
     }
 
-    /// Numbers, signs and writes one batch. The caller must sync the segment.
+    /// Assigns a sequence number to one batch, then signs and writes it. The caller must sync the
+    /// segment file.
     pub(super) fn append(
         &mut self,
         draft: &mut DraftBatch,
@@ -159,7 +160,7 @@ impl Writer {
         }
     }
 
-    /// Drops a draft that can't be persisted, and reports its slots as missed.
+    /// Drops a draft batch that can't be persisted, and reports its checks as missed.
     fn drop_draft(&self, draft: DraftBatch, report: &mut SealReport) {
         let mut gaps = Vec::new();
         let row_count = draft.rows.len();
@@ -182,8 +183,8 @@ impl Writer {
 /// Upper bound on the size that the batch and record headers add to a draft.
 const MAX_BATCH_OVERHEAD_BYTES: usize = 512;
 
-/// Replaces a draft's routine successes with gap records if `admission` requires it. Also returns
-/// the number of rows replaced.
+/// Replaces a draft's routine successful results with compact missed-check ranges if `admission`
+/// requires it. Also returns the number of rows replaced.
 fn shed_successes(mut draft: DraftBatch, admission: Admission) -> (DraftBatch, u64) {
     if admission == Admission::All || draft.undated {
         return (draft, 0);

@@ -69,8 +69,8 @@ impl Writer {
     /// Rolls back the batches that may not be durable after a failed sync, and returns their
     /// drafts.
     ///
-    /// Batches in earlier segments remain in `sealed`, because each segment is synced before the
-    /// next is created.
+    /// Batches in earlier segments remain in `written_batches`, because each segment is synced
+    /// before the next is created.
     pub(super) fn roll_back(
         &mut self,
         checkpoint: Option<(u64, u64)>,
@@ -86,7 +86,7 @@ impl Writer {
         unwritten.collect()
     }
 
-    /// Truncates the active segment to `checkpoint`. If that fails, the spool stops sealing
+    /// Truncates the active segment to `checkpoint`. If that fails, the spool stops writing
     /// batches.
     fn truncate_to(&mut self, checkpoint: Option<(u64, u64)>) {
         let Some(segment) = self.active_segment.as_mut() else { return };

@@ -1,4 +1,4 @@
-//! Tests that the agent runs each requested confirmation exactly once.
+//! Tests that the agent acts exactly once on each request for extra checks to confirm a failure.
 
 use crate::link::agent::TestHost;
 use crate::link::control_plane::{MockControlPlane, confirmation_frame, now_ms};

@@ -29,12 +29,14 @@ pub(crate) struct MockState {
     pub(crate) trial_results: Vec<TrialAnswer>,
     pub(crate) trace_results: Vec<TraceAnswer>,
     pub(crate) accepted_versions: Vec<u64>,
-    /// The payloads of stored batches, keyed by lane and sequence number. Resends don't overwrite
-    /// them.
+    /// The payloads of stored batches, keyed by queue (live or backlog) and sequence number.
+    /// Resends don't overwrite them.
     pub(crate) stored_batches: BTreeMap<(i32, u64), Bytes>,
-    /// The first payload received for each lane and sequence number, whether or not it was stored.
+    /// The first payload received for each batch, whether or not it was stored, keyed by queue
+    /// (live or backlog) and sequence number.
     pub(crate) received_batches: BTreeMap<(i32, u64), Bytes>,
-    /// The lane and sequence number of each batch in order of arrival, including resends.
+    /// The queue (live or backlog) and sequence number of each batch in order of arrival, including
+    /// resends.
     pub(crate) arrivals: Vec<(i32, u64)>,
     pub(crate) violations: Vec<String>,
     /// If set, batches are neither stored nor acknowledged.
@@ -43,14 +45,14 @@ pub(crate) struct MockState {
     pub(crate) ignore_heartbeats: bool,
     /// Frames to send after `Welcome` in every session.
     pub(crate) initial_frames: Vec<Vec<u8>>,
-    /// Overrides the next sequence number that `Welcome` reports for a lane, which otherwise
-    /// follows the stored batches.
+    /// Overrides, per queue, the next sequence number that `Welcome` reports. By default, it
+    /// follows the last stored batch.
     pub(crate) expected_numbers: BTreeMap<i32, u64>,
     pub(crate) heartbeat_interval_ms: u32,
 }
 
 impl MockState {
-    /// Returns the stored rows of a confirmation, in the order its checks ran.
+    /// Returns the stored results of a confirmation request, in the order its checks ran.
     pub(crate) fn confirmation_rows(&self, confirmation_id: u128) -> Vec<ResultRow> {
         let rows = self.decoded_batches().into_iter().flat_map(|batch| batch.rows);
         let mut rows: Vec<_> =
@@ -59,7 +61,8 @@ impl MockState {
         rows
     }
 
-    /// Returns the stored rows of scheduled checks, keyed by monitor and slot.
+    /// Returns the stored results of scheduled checks, keyed by monitor ID and position in the
+    /// schedule.
     pub(crate) fn rows(&self) -> BTreeMap<(u128, i64), ResultRow> {
         let mut rows = BTreeMap::new();
         for batch in self.decoded_batches() {
@@ -71,8 +74,8 @@ impl MockState {
         rows
     }
 
-    /// Returns the number of stored rows for each of the monitor's slots, and the slots reported as
-    /// missed.
+    /// Returns the number of stored results for each of the monitor's scheduled checks, and the
+    /// checks reported as missed.
     pub(crate) fn slot_coverage(&self, monitor: u128) -> (BTreeMap<i64, usize>, BTreeSet<i64>) {
         let mut rows = BTreeMap::new();
         let mut missed = BTreeSet::new();
@@ -192,7 +195,8 @@ impl MockControlPlane {
         }
     }
 
-    /// Returns an enrolment token that pins `pin`, which need not be this server's key.
+    /// Returns an enrolment token that tells the agent to trust `pinned_key`, which need not be
+    /// this server's key.
     pub(crate) fn token(&self, pin: &SigningKey) -> String {
         hyperverge_protocol::token::EnrollmentToken::new(
             vec![self.address.to_string()],

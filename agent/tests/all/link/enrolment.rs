@@ -58,8 +58,8 @@ async fn enrolment_error_includes_rejection_reason() {
     assert!(matches!(malformed_result, Err(EnrollError::Token(_))));
 }
 
-/// Returns the layers that `doctor` reports as failing. The ping permission is ignored, because not
-/// every test machine grants it.
+/// Returns the names of the `doctor` diagnostics that fail. The ping permission is ignored, because
+/// not every test machine grants it.
 async fn failing_layers(host: &TestHost) -> Vec<&'static str> {
     let findings = doctor::diagnose(&host.config).await;
     findings

@@ -1,5 +1,5 @@
-//! Tests that kill or stop the agent binary. No sealed batch may be lost, no sequence number may be
-//! reused for different data, and every slot must be accounted for.
+//! Tests that kill or stop the agent binary. No persisted batch may be lost, no sequence number may
+//! be reused for different data, and every scheduled check must be accounted for.
 
 use crate::link::agent::{TestHost, wait_for};
 use crate::link::control_plane::{MockControlPlane, MockState, now_ms};
@@ -7,8 +7,8 @@ use crate::link::world::closed_port_monitor;
 use hyperverge_protocol::wire::{Assignment, ResultBatch};
 use std::collections::BTreeSet;
 
-/// Asserts that every assigned slot up to `complete_through_ms` either has exactly one row or is
-/// reported as missed.
+/// Asserts that every check scheduled up to `complete_through_ms` either has exactly one result or
+/// is reported as missed.
 fn assert_all_slots_reported(state: &MockState, assignment: &Assignment) {
     assert_eq!(state.violations, Vec::<String>::new());
     let monitor = u128::from_be_bytes(assignment.monitor_id[..].try_into().expect("16 bytes"));

@@ -1,4 +1,4 @@
-//! Monitor fixtures for the link tests.
+//! Monitor fixtures for tests of the agent's connection to the control plane.
 
 use crate::link::control_plane::now_ms;
 use bytes::Bytes;

@@ -14,7 +14,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::sync::watch;
 
 const BODY_BYTES: usize = 600 * 1024;
-/// Large enough for one body even if its buffer doubles, but too small for three.
+/// Memory budget that fits one response body even if its buffer doubles, but not three bodies.
 const BUDGET_BYTES: usize = 2 * BODY_BYTES;
 const CONCURRENT_CHECKS: usize = 8;
 
@@ -59,13 +59,13 @@ async fn buffered_bodies_share_memory_budget() {
             assert!(observation.message.contains("1200 KiB"), "{}", observation.message);
         }
 
-        // Cancelled checks must release their reservations too.
+        // Cancelled checks must also release the memory they reserved.
         drop(checks);
         finish_tx.send_replace(true);
         assert_outcome(&probe::run(&context, &spec, &id).await, Outcome::Ok, None);
     }
 
-    // Checks that don't buffer the body need no reservation.
+    // Checks that don't buffer the body use none of the memory budget.
     let unbuffered_spec = monitor(&server.url("/"), json!({}));
     let checks: FuturesUnordered<_> =
         (0..CONCURRENT_CHECKS).map(|_| probe::run(&context, &unbuffered_spec, &id)).collect();

@@ -218,7 +218,8 @@ async fn too_many_gzip_members_are_rejected() {
     assert_outcome(&observation, Outcome::Ok, None);
     assert_eq!(observation.body_bytes, text.len() as u64);
 
-    // Try as many empty members as fit within the read limit, and then many non-empty members.
+    // Try as many empty gzip members (concatenated streams) as fit within the read limit, and then
+    // many non-empty members.
     for body in [with_empty_members(400_000), gzip(text).repeat(100)] {
         let server = Server::with_response(encoded_response("gzip", &body)).await;
         assert_failed(&check(&server.url("/"), json!({})).await, Reason::HttpEncoding);

@@ -109,8 +109,8 @@ async fn server_hostname_is_resolved_and_checked_against_policy() {
             Reason::DnsNxdomain,
         );
 
-        // An unresolvable server fails even an inverted check, because the server was never
-        // queried.
+        // Even a check that expects failure (`invert`) fails if its server can't be resolved,
+        // because the server was never queried.
         let mut inverted = with_server("nowhere.test");
         inverted["invert"] = json!(true);
         assert_failed(&check_with(settings(), inverted).await, Reason::DnsNxdomain);
@@ -248,7 +248,7 @@ async fn mismatched_response_is_not_accepted() {
         )
     );
 
-    // TCP can't receive stray messages, so a mismatch fails immediately.
+    // A TCP connection can't receive unrelated responses, so a mismatch fails immediately.
     for respond in [wrong_id as fn(&[u8]) -> Vec<u8>, wrong_name] {
         let server =
             NameServer::tcp(move |query: &[u8]| vec![length_prefixed(&respond(query))]).await;

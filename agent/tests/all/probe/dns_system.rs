@@ -20,8 +20,8 @@ use std::time::Duration;
 
 fn with_system_servers(servers: &[SocketAddr]) -> ProbeSettings {
     ProbeSettings {
-        // The policy excludes the name servers' addresses, because the host's servers are exempt
-        // from it.
+        // The egress policy doesn't need to allow the name servers' addresses, because the host's
+        // own name servers are exempt from it.
         egress: egress_policy(&["192.0.2.0/24"]),
         name_servers: Some(NameServers::new(servers.to_vec())),
         ..ProbeSettings::default()
@@ -147,7 +147,8 @@ async fn system_server_health_query_respects_check_timeout() {
     })
     .await;
     let check = check_with(with_system_servers(&[server.address]), json!({ "timeout": "300ms" }));
-    // One second is shorter than the health query's own timeout.
+    // The check must finish within one second, before the name server health query reaches its own
+    // timeout.
     let observation = tokio::time::timeout(Duration::from_secs(1), check).await.expect("an end");
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 }

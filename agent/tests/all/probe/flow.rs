@@ -1,4 +1,4 @@
-//! Tests the flow probe against a mock shop.
+//! Tests multi-step HTTP checks (`kind: flow`) against a mock online shop.
 
 use crate::support::serving::{
     Server, assert_failed, assert_outcome, check, header, http_response,

@@ -283,7 +283,8 @@ async fn frame_flood_before_response_is_rejected() {
         chunks.push(flood);
         let observation =
             check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
-        // The reason depends on whether the meter's limit or h2's limit is reached first.
+        // The failure reason depends on whether the agent's limit on received bytes or the h2
+        // crate's own limit is reached first.
         assert!(
             matches!(observation.reason, Some(Reason::HttpHeadersTooLarge | Reason::HttpMalformed)),
             "{kind}: {observation:?}"

@@ -133,7 +133,8 @@ async fn resolved_name_is_connected_to() {
 async fn dns_failures_report_specific_reasons() {
     let context = context_with_server(start_name_server().await, ConnectionConfig::udp());
     for (name, reason) in [
-        // There has been no response yet, so this case relies on the health query.
+        // The name server hasn't responded to anything yet, so this case relies on an extra query
+        // to show that it is healthy.
         ("silent.test", Reason::TimeoutResolve),
         ("none.test", Reason::DnsNxdomain),
         ("empty.test", Reason::DnsNoAddress),
@@ -186,8 +187,8 @@ async fn error_rcode_is_target_failure_when_servers_are_healthy() {
         assert_failed(&check_name(&context, name, 80).await, reason);
     }
 
-    // A recent valid response also marks the servers as healthy, even if they refuse the root
-    // query.
+    // A recent valid response also marks the name servers as healthy, even if they refuse the
+    // health query for the root zone.
     let dns_server = serve_zone(|name, kind| {
         if name.is_root() {
             Some((ResponseCode::Refused, Vec::new()))
@@ -258,8 +259,8 @@ async fn search_list_applies_only_below_ndots() {
     let server = Server::with_response(ok_response("")).await;
     let port = server.address.port();
     let dns_server = start_name_server().await;
-    // Use the settings that Docker and Kubernetes write. By default, one dot makes a name fully
-    // qualified.
+    // Use the `ndots` values from Docker's and Kubernetes's `resolv.conf`. By default, one dot
+    // makes a name fully qualified.
     for (ndots, expected) in [(1, Err(Reason::DnsNxdomain)), (5, Ok(()))] {
         let mut connection = ConnectionConfig::udp();
         connection.port = dns_server.port();

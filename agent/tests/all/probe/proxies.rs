@@ -324,8 +324,8 @@ async fn unresponsive_proxy_fails_even_inverted_checks() {
                 .await;
         assert_failed(&observation, Reason::TimeoutConnect);
 
-        // An inverted check fails too, because a proxy timeout doesn't show that the target is
-        // down.
+        // A check that expects failure (`invert`) fails too, because a proxy timeout doesn't show
+        // that the target is down.
         overrides["invert"] = json!(true);
         let observation =
             check_with_context(&context_with_ca(&ca), "https://good.test/", overrides).await;

@@ -85,8 +85,8 @@ async fn inverted_monitor_succeeds_when_target_is_down() {
     drop(server);
     let observation = check(&target, json!({ "invert": true })).await;
     assert_outcome(&observation, Outcome::Ok, None);
-    // NXDOMAIN still fails, because a mistyped or expired name proves nothing about the intended
-    // target.
+    // Even with `invert`, NXDOMAIN fails the check, because a mistyped or expired name doesn't
+    // prove that the intended target is down.
     assert_failed(
         &check("http://nowhere.test/", json!({ "invert": true })).await,
         Reason::DnsNxdomain,

@@ -20,8 +20,8 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::time::sleep;
 
-/// Allowed excess over the injected delay. It must absorb a busy machine while still catching time
-/// counted in the wrong phase.
+/// How much longer than its injected delay a phase may take. This must allow for a busy machine
+/// while still catching time attributed to the wrong phase.
 const TOLERANCE: Duration = Duration::from_secs(3);
 const RESOLVE_DELAY: Duration = Duration::from_millis(40);
 const TLS_DELAY: Duration = Duration::from_millis(60);

@@ -176,7 +176,8 @@ async fn certificate_validity_uses_control_plane_time() {
     let server = https_server(ca.acceptor_with_params(leaf), ok_response("")).await;
     let context = context_with_ca(&ca);
 
-    // A monitor prepared before the clock offset is known must still use that offset.
+    // A monitor that is set up before the agent learns the control plane's time must still use that
+    // time later.
     let target = format!("https://good.test:{}/", server.address.port());
     let overrides = json!({ "expect": { "certificate_days": 400 } });
     let prepared = probe::PreparedMonitor::new(&context, &monitor(&target, overrides));

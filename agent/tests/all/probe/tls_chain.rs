@@ -83,7 +83,8 @@ async fn certificates_beyond_trust_anchor_are_ignored() {
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(chain_expires_s(&observation), start_of_year(2090));
 
-        // Without verification there is no trust anchor, so every issuer in the chain counts.
+        // Without verification there is no trust anchor, so every issuer that the server sends
+        // affects the chain's expiry.
         let observation =
             check_https(&context, &server, with_chain_days(7, unverified.clone())).await;
         assert_failed(&observation, Reason::ChainDays);

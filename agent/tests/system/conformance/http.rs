@@ -47,7 +47,7 @@ fn version_cases(
     cases
 }
 
-/// Asserts the behaviour that is expected from both servers in every HTTP version.
+/// Asserts the behaviour that is expected from both nginx and Caddy in every HTTP version.
 async fn assert_conformance(site: &Site, supports_http3: bool) {
     for (scheme, address, configured, negotiated) in version_cases(site, supports_http3) {
         let spec_with = |overrides: Value| {

@@ -29,7 +29,8 @@ const ROUTED_NETWORK: &str = r#"
     on far ip -6 route add default via 2001:db8:2::1
 "#;
 const PING_SOCKETS: &str = "sysctl -qw 'net.ipv4.ping_group_range=0 0'\n";
-/// Raw sockets need no setup, because a new namespace's `ping_group_range` excludes every group.
+/// No setup is needed to force raw sockets, because a new namespace's `ping_group_range` denies
+/// ping sockets to every group.
 const RAW_SOCKETS: &str = "";
 
 pub(crate) async fn check(target: &str, overrides: Value) -> Observation {

@@ -163,7 +163,7 @@ async fn leaf_with_ca_flag_is_accepted() {
     for (key, extensions, reason) in [
         (P256, ca_extensions(""), None),
         (RSA, san_extension() + "basicConstraints=CA:TRUE,pathlen:0\n", None),
-        // All other verification rules still apply.
+        // Although the CA flag is tolerated, all other verification rules still apply.
         (P256, ca_extensions("extendedKeyUsage=clientAuth\n"), Some(Reason::TlsHandshake)),
         (
             P256,

@@ -194,7 +194,7 @@ async fn invalid_certificates_report_specific_reasons() {
             Some(Reason::TlsIncompleteChain),
             "\"Zoo Intermediate\"",
         ),
-        // The chain correctly omits only the root, but that root is untrusted.
+        // The chain is complete (servers don't send the root), but leads to an untrusted root.
         (
             TestPki::issue_with_chain(
                 leaf_params(SERVER_NAME),

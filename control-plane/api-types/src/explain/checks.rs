@@ -15,7 +15,8 @@ pub struct VoteCount {
     /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
     pub scope: Option<OpenEnum<Scope>>,
-    /// When the deciding region entered its state. Null if that predates the stored results.
+    /// When the region that determined the verdict entered its current state. Null if that predates
+    /// the stored results.
     pub since: Option<Timestamp>,
     /// The number of regions, including those without data.
     pub seats: u32,
@@ -75,9 +76,10 @@ pub struct ExplainedCheck {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ExplainedBurst))]
 pub struct ConfirmationRound {
     pub id: Uuid,
-    /// The region whose failure triggered the round. For a recheck, any one of the regions.
+    /// The region whose failure triggered the confirmation checks. If `is_recheck` is set, any one
+    /// of the regions.
     pub region: String,
-    /// Whether the round rechecked an ongoing outage or intermittent failures, rather than
+    /// Whether the checks re-tested an ongoing outage or intermittent failures, rather than
     /// confirming a new failure.
     #[serde(default)]
     pub is_recheck: bool,

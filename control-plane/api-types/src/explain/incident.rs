@@ -23,7 +23,7 @@ pub struct IncidentExplanation {
     pub left_out: Vec<String>,
     /// Checks from the failing regions around the start and end of the incident.
     pub checks: Vec<ExplainedCheck>,
-    /// The confirmation rounds, with each region's results.
+    /// The extra checks that were run to confirm failures, with each region's results.
     pub bursts: Vec<ConfirmationRound>,
     /// Failures for which confirmation checks were skipped, with the reason.
     pub not_asked: Vec<SkippedConfirmation>,
@@ -48,7 +48,8 @@ pub struct ExplainedDecision {
     pub reasons: Vec<String>,
     /// The region states that led to the decision.
     pub vote: Option<VoteCount>,
-    /// If the decision kept the incident open because of flapping, the end of the settling period.
+    /// If the incident was kept open because of flapping, the time until which the monitor must
+    /// stay stable.
     #[serde(default)]
     pub flapping_until: Option<Timestamp>,
     pub replay: ExplainedReplay,
@@ -91,7 +92,7 @@ pub struct ExplainedGroup {
     pub joined_at: Timestamp,
     /// A description of how users were notified of the incident.
     pub told: String,
-    /// The incident whose notifications cover the group.
+    /// The incident that sends notifications on behalf of the whole group.
     pub lead: ExplainedLead,
     /// Whether users were notified of the group.
     pub paged: bool,
@@ -103,7 +104,7 @@ pub struct ExplainedGroup {
     pub members: Vec<GroupMember>,
 }
 
-/// The incident whose notifications cover the group.
+/// The incident that sends notifications on behalf of the whole group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ExplainedLead {

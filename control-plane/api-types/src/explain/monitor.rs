@@ -25,7 +25,8 @@ pub struct MomentExplanation {
     pub decided_at: Option<Timestamp>,
     /// Describes the data from which the state was reconstructed.
     pub rebuilt_from: Vec<String>,
-    /// Describes any later correction to the history of that time. Null if there was none.
+    /// Describes how the monitor's history at the requested time was later corrected. Null if it
+    /// was not corrected.
     #[serde(default)]
     pub corrected: Option<String>,
     /// Human-readable caveats about what could not be determined.
@@ -41,7 +42,8 @@ pub struct MomentExplanation {
     pub hold: Option<MomentSuppression>,
     /// The latest checks received from each region by the requested time.
     pub checks: Vec<ExplainedCheck>,
-    /// Confirmation rounds from the preceding ten minutes, including results that arrived later.
+    /// Extra checks run to confirm failures in the preceding ten minutes, including results that
+    /// arrived later.
     pub bursts: Vec<ConfirmationRound>,
     /// Failures in the preceding ten minutes for which confirmation checks were skipped, with the
     /// reason.
@@ -82,7 +84,7 @@ pub struct MomentRegion {
     pub failures: u32,
     /// The number of consecutive successful checks.
     pub successes: u32,
-    /// When the current streak of identical outcomes started.
+    /// When the current run of consecutive failures or successes started.
     pub streak_began: Option<Timestamp>,
 }
 

@@ -12,9 +12,9 @@ pub struct PlannedNotification {
     pub event: i64,
     /// `opened`, `widened` (escalated) or `resolved`.
     pub kind: String,
-    /// Whether the notification is low-priority, because no monitor has reached its quorum for
-    /// being down. It is still sent to the monitor's channels if the monitor is degraded or has
-    /// insufficient data.
+    /// Whether the notification is low-priority, because no monitor is down in enough regions to
+    /// reach its quorum. The notification is still sent to the monitor's channels if the monitor is
+    /// degraded or has insufficient data.
     pub quiet: bool,
     pub due_at: Timestamp,
     /// The most recent reason that the notification was suppressed or delayed.
@@ -30,14 +30,14 @@ pub struct PlannedNotification {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ExplainedDelivery {
     pub id: Uuid,
-    /// For a group notification, the ID of the group's lead incident. Null for the incident's own
-    /// notifications.
+    /// For a group notification, the ID of the incident that sent it on the group's behalf. Null
+    /// for the incident's own notifications.
     pub through: Option<Uuid>,
     /// The sequence number of the event in the notifying incident's timeline.
     pub event: i64,
     pub kind: String,
-    /// Whether the notification was low-priority, because no monitor had reached its quorum for
-    /// being down.
+    /// Whether the notification was low-priority, because no monitor was down in enough regions to
+    /// reach its quorum.
     pub quiet: bool,
     pub channel_id: Uuid,
     /// The name of the channel. Null if the channel has been deleted.

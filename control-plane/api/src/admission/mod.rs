@@ -1,8 +1,8 @@
 //! Per-process rate limiting. Requests over the limit are rejected with HTTP 429.
 //!
-//! A request with a valid token is charged to that token, and any other request to its IP address.
-//! Fake tokens therefore cannot bypass the limit, and a flood from one address does not block valid
-//! tokens used from that address.
+//! A request with a valid token counts towards that token's limit, and any other request towards
+//! its IP address's limit. Fake tokens therefore cannot bypass the limit, and a flood from one
+//! address does not block valid tokens used from that address.
 //!
 //! New routes are rate limited unless [`RateLimitMode::for_route`] exempts them.
 
@@ -55,7 +55,8 @@ impl Default for Admission {
 /// Determines which requests to a route count towards the rate limit.
 enum RateLimitMode {
     All,
-    /// Only pings with an unknown key count, so that real heartbeats are never rejected.
+    /// Only heartbeat pings with an unknown key are rate limited, so that valid pings are never
+    /// rejected.
     UnknownKeys,
     /// The route is exempt, because it is served from memory and many visitors may share a caching
     /// proxy's address.

@@ -18,7 +18,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 use uuid::Uuid;
 
-/// The identity that a token's requests are charged to.
+/// Identifies the rate limit bucket and organisation that a token's requests count towards.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct TokenIdentity {
     /// The ID of the API token or session. Refreshing an access token does not change its session.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 const MIB: usize = 1024 * 1024;
 
-/// The burst allowance: a client may send this much time's worth of requests at once.
+/// Size of the rate limiter's burst allowance, expressed as time at the sustained request rate.
 pub const RATE_LIMIT_BURST: Duration = Duration::from_secs(10);
 /// Maximum number of tokens, and separately of IP addresses, that the rate limiter tracks.
 pub const MAX_RATE_LIMIT_CLIENTS: usize = 65_536;

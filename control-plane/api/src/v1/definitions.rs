@@ -156,7 +156,7 @@ pub(super) async fn put<S: Spec, V: DefinitionView<S>>(
     .await
 }
 
-/// Deletes a definition and returns its name, or `None` if it does not exist.
+/// Deletes an SLO or report schedule and returns its name, or `None` if it does not exist.
 pub(super) async fn delete_by_id<S: Spec, V: DefinitionView<S>>(
     tx: &mut Tx,
     caller: Caller,
@@ -169,7 +169,7 @@ pub(super) async fn delete_by_id<S: Spec, V: DefinitionView<S>>(
     Ok(Some(name))
 }
 
-/// Updates all definitions that reference a renamed monitor.
+/// Updates all SLOs or report schedules that reference a renamed monitor.
 pub(super) async fn propagate_rename<S: Spec, V: DefinitionView<S>>(
     ctx: &mut Context<'_>,
     (from, to): (&str, &str),

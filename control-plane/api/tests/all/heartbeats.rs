@@ -157,8 +157,8 @@ async fn ping_flood_is_throttled_and_last_ping_wins() {
         let added = flood(50).await - before;
         assert!(added < 20, "{added} more rows");
 
-        // Simulate a fresh start, in which the flood ended 3 seconds ago and no gateway has run
-        // yet.
+        // Simulate a freshly started server: the last ping was 3 seconds ago, and the agent gateway
+        // has not run yet.
         let rewind_sql =
             "UPDATE heartbeats SET settles_at = settles_at - 3000, look_at = look_at - 3000";
         let mut tx = app.shared.store.begin().await.unwrap();

@@ -30,7 +30,7 @@ fn suppression_body(text_field: &str, starts_at: Option<Timestamp>, ends_at: Tim
         "starts_at": starts_at.map(timestamp_json), "ends_at": timestamp_json(ends_at) })
 }
 
-/// Returns the name or comment of each suppression that the correlator considers active at `time`.
+/// Returns the name or comment of each silence or maintenance window that is active at `time`.
 async fn active_suppressions(
     app: &TestApp,
     organisation: OrganisationId,

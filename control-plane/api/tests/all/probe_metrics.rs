@@ -17,7 +17,7 @@ use serde_json::json;
 const PATH: &str = "/api/v1/metrics/probes";
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
 
-/// Stores a failed check that started `age_ms` ago in `region`.
+/// Stores a failed check that started `age` ago in `region`.
 async fn store_result(
     app: &TestApp,
     organisation_id: OrganisationId,

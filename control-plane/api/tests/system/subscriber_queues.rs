@@ -101,7 +101,8 @@ async fn hanging_subscribers_do_not_delay_other_pages() {
         wait_for_requests(&hanging, 32).await;
 
         for (owner, page) in [(&owner, "own"), (&other_owner, "other")] {
-            // Use several subscribers, so that the page has to reuse its delivery slot.
+            // Use several subscribers, to check that deliveries for this page continue after the
+            // first one.
             let healthy = MockReceiver::start([]).await;
             let addresses =
                 [webhook_urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();

@@ -54,7 +54,8 @@ impl Fingerprints {
         self.0.is_empty() || self.contains(fingerprint)
     }
 
-    /// Returns the agent-facing key kinds whose current key is not trusted by this set.
+    /// Returns the kinds of key that agents need, but whose current fingerprint is missing from
+    /// this trusted set.
     pub fn missing_kinds<'a>(
         &'a self,
         known: &'a [KnownKey],

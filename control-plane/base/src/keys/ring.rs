@@ -61,8 +61,8 @@ impl KeyRing {
         &self.keys[..=self.current_index]
     }
 
-    /// Builds a ring that matches the order and states in `known`, using keys from `self` and
-    /// `extra`.
+    /// Builds a ring that matches the order and states in `known_keys`, using keys from `self` and
+    /// `fallback_ring`.
     ///
     /// If an old or current key is unavailable, returns it as the error.
     pub(super) fn reconcile<'k>(

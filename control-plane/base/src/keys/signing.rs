@@ -36,7 +36,8 @@ impl Keys {
         latest.unwrap_or(ring.oldest()).signing_key()
     }
 
-    /// Returns `true` if `trusted` includes at least one unretired key of the given kind.
+    /// Returns `true` if `trusted_keys` includes at least one key of the given kind that has not
+    /// been retired.
     pub fn has_trusted_key(&self, kind: KeyKind, trusted: &Fingerprints) -> bool {
         self.rings()[kind].keys.iter().any(|key| trusted.trusts(&key.fingerprint))
     }

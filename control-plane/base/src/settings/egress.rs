@@ -22,8 +22,8 @@ pub struct EgressSettings {
 }
 
 impl EgressSettings {
-    /// Parses the proxy URL, returning `None` if no proxy is configured or a validation message if
-    /// it is invalid.
+    /// Parses the proxy URL. Returns `None` if no proxy is configured, or an error if the URL is
+    /// invalid.
     pub fn parsed_proxy(&self) -> Result<Option<Proxy>, InvalidProxyUrl> {
         let url = self.proxy.expose().trim();
         if url.is_empty() {

@@ -6,13 +6,11 @@ use super::error::SECRET_KEYS;
 use hyperverge_control_core::secrets::source::{ParseSourceError, SecretManagerKind, SecretSource};
 use serde_json::json;
 
-/// A callback that fetches a secret using the secret managers in the given settings, or returns an
-/// error message.
+/// A callback that fetches a secret using the secret managers configured in the given settings.
 pub type ReadSecret<'a> =
     &'a dyn Fn(&Settings, &SecretSource) -> Result<String, Box<dyn std::error::Error>>;
 
-/// Returns each setting that references a secret manager, with the parsed reference or a validation
-/// message.
+/// Returns each setting that references a secret manager, with the result of parsing the reference.
 ///
 /// File references come first, because they may supply the credentials for other secret managers.
 pub(super) fn find_references(

@@ -5,7 +5,8 @@ use url::Url;
 /// Parses an origin and normalises it as browsers do: lower case, without the default port.
 ///
 /// # Errors
-/// Returns a validation message if `text` is not a valid origin.
+///
+/// Returns an error if `text` is not a valid origin.
 pub fn parse_origin(text: &str) -> Result<String, OriginError> {
     let url = Url::parse(text.trim()).map_err(|_| OriginError::Malformed)?;
     if !matches!(url.scheme(), "http" | "https") {

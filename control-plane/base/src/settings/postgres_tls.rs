@@ -31,7 +31,8 @@ pub(super) fn apply_libpq_semantics(
     })
 }
 
-/// Returns the options to retry with if the server rejects a login for using, or not using, TLS.
+/// Returns options with the opposite TLS mode, for retrying a rejected login when `sslmode` is
+/// `allow` or `prefer`.
 pub fn fallback_options(options: &PgConnectOptions) -> Option<PgConnectOptions> {
     match options.get_ssl_mode() {
         PgSslMode::Allow => Some(options.clone().ssl_mode(PgSslMode::Require)),

@@ -13,7 +13,8 @@ use lettre::transport::smtp::authentication::Credentials;
 use std::net::IpAddr;
 use url::{Host, Url};
 
-/// An error from parsing an SMTP URL. Messages are worded to follow the setting's name.
+/// An error from parsing an SMTP URL. Each message is displayed after the setting's name, so it has
+/// no subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SmtpUrlError {
     #[error("must be smtp://host:port or smtps://host:port")]

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 /// different answers is one in eight million. With only six answers it would be one in two
 /// thousand, causing a false alarm every few days.
 const MIN_ANSWERS: i64 = 12;
-/// Maximum length to which a long TTL can extend the comparison window.
+/// Upper limit on the period over which DNS answers are compared, however long their TTL is.
 const MAX_TTL_WINDOW: TimeDelta = TimeDelta::from_hours(1);
 
 /// Returns the length of the comparison window for answers with the given TTL.

@@ -36,7 +36,7 @@ pub(super) fn mismatch_since(
         }
     }
 
-    // A single recurring value is enough to sustain an ongoing difference.
+    // A mismatch that is already reported continues as long as any earlier value reappears.
     let min_recurrences = if is_ongoing { 1 } else { fail_after };
     if recurrences >= min_recurrences { since } else { None }
 }

@@ -48,7 +48,8 @@ pub struct PlannerInput {
     #[serde(default)]
     #[serde(rename = "together")]
     pub batch_size: usize,
-    /// Total number of monitors in the organisation, used by [`Slots::align_to_tick`].
+    /// Total number of monitors in the organisation. [`Slots::align_to_tick`] uses it to decide how
+    /// many checks start together.
     #[serde(default)]
     pub monitor_count: usize,
 }

@@ -1,9 +1,9 @@
 //! Finds monitors that cannot be `up` because too few of their regions have an agent.
 //!
 //! A monitor that is steadily up has no stored state besides its assignments, so nothing else would
-//! trigger an evaluation when they end. Every planning round therefore lists the monitors that lack
-//! data in too many regions. A monitor whose other regions keep it up is listed only once, when a
-//! region loses its agent.
+//! trigger an evaluation when they end. Every run of the planner therefore lists the monitors that
+//! lack data in too many regions. A monitor whose other regions keep it up is listed only once,
+//! when a region loses its agent.
 
 use super::{Agent, Monitor, Plan, PlannerInput, Region, voting_region_names};
 use crate::ids::{MonitorId, RegionId};
@@ -72,7 +72,7 @@ impl<'a> PlannedAssignments<'a> {
             .count();
         let to_u32 = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         let quorum = monitor.quorum.votes(to_u32(voting_regions.len()));
-        // Heartbeat monitors have no regions, so they never lack votes.
+        // Heartbeat monitors have no regions, so they need no agents.
         !monitor.regions.is_empty()
             && (to_u32(voting_regions.len()) < quorum || to_u32(missing_votes) >= quorum)
     }

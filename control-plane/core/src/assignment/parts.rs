@@ -8,10 +8,11 @@ use crate::ids::MonitorId;
 use hyperverge_protocol::limits::{MAX_SET_PART_BYTES, MAX_SET_PARTS};
 use std::ops::Range;
 
-/// Maximum part size for sets with few parts. Kept small because every change encodes and stores a
-/// whole part.
+/// Maximum size of one part of an agent's assignment list, while the list has few parts. Kept small
+/// because every change encodes and stores a whole part.
 const SMALL_PART_BYTES: usize = 64 * 1024;
-/// Once a set has this many parts, each part may grow to the protocol's size limit.
+/// Once an assignment list is split into this many parts, each part may grow to the protocol's size
+/// limit.
 const MAX_SMALL_PARTS: usize = MAX_SET_PARTS / 2;
 
 /// The range of monitor IDs covered by each part of an assignment set.
@@ -63,7 +64,7 @@ impl Layout {
     }
 }
 
-/// Returns the maximum part size for a new layout of a set of `total` bytes.
+/// Returns the maximum size of each part when an assignment list of `total_bytes` is first split.
 pub fn initial_max_part_bytes(total: usize) -> usize {
     (total / MAX_SMALL_PARTS).clamp(SMALL_PART_BYTES, MAX_SET_PART_BYTES)
 }

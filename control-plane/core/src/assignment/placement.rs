@@ -112,7 +112,8 @@ impl<'a> Placement<'a> {
 
 /// Returns `true` if `monitor` may move to `candidate` to balance load.
 ///
-/// A distrusted agent keeps its monitors, because it needs their results to regain trust.
+/// An agent that is considered unreliable keeps its monitors, because only their results can show
+/// that it works again.
 fn can_rebalance(monitor: &Monitor, assignee: &Agent, candidate: &Agent) -> bool {
     let is_trusted = !assignee.distrusted && !candidate.distrusted;
     monitor.interval <= MAX_REBALANCE_INTERVAL

@@ -69,7 +69,8 @@ pub fn plan(input: &PlannerInput, now: Timestamp) -> Plan {
 
 /// The planner's input, indexed for lookups.
 struct Planner<'a> {
-    /// Keyed by name. A region's rank follows this order.
+    /// Regions keyed by name. The name order determines each region's offset within the check
+    /// interval.
     regions: BTreeMap<&'a str, &'a Region>,
     placement: Placement<'a>,
     agents: BTreeMap<&'a str, &'a Agent>,
@@ -193,8 +194,8 @@ impl<'a> Planner<'a> {
             expedited.unwrap_or((assignment.first_slot, assignment.slots));
     }
 
-    /// Returns the first slot and the schedule for a region that has been without an agent. Within
-    /// a revision, the anchor is preserved and no slot is assigned twice.
+    /// Returns the first slot and the schedule for a region that has been without an agent. If the
+    /// monitor is unchanged, the previous schedule continues and no slot is assigned twice.
     fn resume_slots(
         &self,
         key: MonitorRegionKey,
@@ -253,8 +254,8 @@ fn is_too_far_ahead(slots: Slots, slot: i64, now: Timestamp) -> bool {
     slots.due_at(slot) > latest
 }
 
-/// Returns the time up to which results are complete at a handover, or `None` if the outgoing agent
-/// is distrusted.
+/// Returns the time up to which all results have arrived when a monitor changes agent, or `None` if
+/// the outgoing agent is considered unreliable.
 fn results_complete_through(
     current: &CurrentAssignment,
     assignee: Option<&Agent>,

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 /// Returns the names of a monitor's regions, all of which count towards the quorum even without
 /// data.
 ///
-/// The `*` wildcard expands to `public`: the regions that have had an agent and are neither retired
-/// nor private.
+/// The `*` wildcard expands to `public_regions`: the regions that have had an agent and are neither
+/// retired nor private.
 pub fn voting_region_names<'a>(
     configured: impl Iterator<Item = &'a str>,
     public: impl Iterator<Item = &'a str>,

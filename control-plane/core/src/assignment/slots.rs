@@ -45,8 +45,8 @@ pub struct Slots {
     pub anchor_ms: Timestamp,
     /// Time between checks. Always positive.
     pub interval_ms: TimeDelta,
-    /// Due time of an expedited first check. The slot containing this time is due then, instead of
-    /// at the start of the slot.
+    /// When the first check is due, if it was brought forward. This overrides the regular due time
+    /// of the slot that contains it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_due_ms: Option<Timestamp>,
 }
@@ -91,7 +91,7 @@ impl Slots {
         Self::new(Timestamp::UNIX_EPOCH + (phase + step) % interval_ms, interval_ms)
     }
 
-    /// Brings the first check forward from `first_slot` to `first_due_ms`, and returns the new
+    /// Brings the first check forward from `first_slot` to `first_due_at`, and returns the new
     /// first slot and schedule. Returns `None` if this would save little time.
     pub(super) fn expedite(self, first_slot: i64, first_due: Timestamp) -> Option<(i64, Self)> {
         let is_worthwhile = self.due_at(first_slot) - first_due > EXPEDITE_THRESHOLD;

@@ -29,8 +29,8 @@ pub struct VersionInput<'a> {
     pub agents: &'a [(String, Agent)],
     pub regions: &'a [Region],
     pub monitors: &'a [Monitor],
-    /// Assignments that have results for a failing monitor, each paired with whether that
-    /// assignment is failing.
+    /// The assignments of failing monitors that have produced results. The flag is `true` if the
+    /// assigned agent's checks fail.
     pub results: &'a [(CurrentAssignment, bool)],
 }
 

@@ -30,7 +30,7 @@ macro_rules! auditable {
     };
 }
 
-/// Always redacts, because a spec has the same type with and without its secrets.
+/// Always redacts the spec, because its type doesn't show whether it contains decrypted secrets.
 impl Auditable for MonitorSpec {
     fn audit_fields(&self) -> Value {
         json!(redact(self))

@@ -58,7 +58,7 @@ pub type Changes = Map<String, Value>;
 pub struct Diff(Changes);
 
 impl Diff {
-    /// Lists the fields of `value` as having had no previous value.
+    /// Creates the diff for a new resource, in which every field's old value is `null`.
     pub fn added(value: &impl Auditable) -> Self {
         Self(diff_fields(&Value::Null, &value.audit_fields()))
     }

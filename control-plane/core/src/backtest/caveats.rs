@@ -15,7 +15,7 @@ pub struct InputStats {
     /// Number of results from confirmation checks.
     #[serde(rename = "bursts")]
     pub confirmations: u64,
-    /// Number of ranges of missed slots.
+    /// Number of gaps in which scheduled checks didn't run.
     pub missed_ranges: u64,
     /// Number of results excluded because their time is unknown.
     pub undated: u64,

@@ -16,7 +16,7 @@ pub struct BacktestParams {
     /// The monitor spec with its current policy.
     #[serde(rename = "present")]
     pub current: MonitorSpec,
-    /// Start of the reported time range. The replay starts earlier, to pick up streaks and
+    /// Start of the reported time range. The replay starts earlier, to pick up failures and
     /// incidents that were already in progress.
     pub from: Timestamp,
     pub until: Timestamp,

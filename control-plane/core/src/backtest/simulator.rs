@@ -293,7 +293,8 @@ impl SimulatedIncident {
         };
 
         if send.is_low_priority {
-            // Backtests have no routes, so failures below the quorum notify nobody.
+            // Backtests ignore notification routes, so nobody is notified if fewer regions fail
+            // than the quorum requires.
             self.state.stays_warning |= self.state.verdict == Verdict::Degraded;
         } else {
             self.state.phase = OutagePhase::Announced;

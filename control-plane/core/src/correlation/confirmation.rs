@@ -25,21 +25,23 @@ pub const MAX_PER_AGENT: u32 = 12;
 pub const MAX_PER_HOST: u32 = 6;
 /// Maximum number of confirmations per window for one organisation.
 pub const MAX_PER_ORGANISATION: u32 = 240;
-/// Minimum time between a monitor's confirmations, so that a flapping region doesn't cause the
-/// target to be checked constantly.
+/// Minimum time between two requests for confirmation checks of a monitor, so that a flapping
+/// region doesn't cause the target to be checked constantly.
 pub const COOLDOWN: TimeDelta = TimeDelta::from_secs(30);
-/// How long after a streak starts its failures may still request a confirmation.
+/// How long after a region's first failure its further failures may still trigger confirmation
+/// checks.
 ///
-/// This allows for an earlier confirmation, which blocks new requests while it runs and during
-/// [`COOLDOWN_MS`].
+/// This allows for earlier confirmation checks, which block new requests while they run and during
+/// [`COOLDOWN`].
 pub const RETRY_WINDOW: TimeDelta = TimeDelta::from_secs(90);
 
 /// Minimum time between rechecks (see `crate::evaluation::plan_recheck`).
 pub const MIN_RECHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(10);
-/// The origin stored for a recheck, in place of the ID of a triggering agent.
+/// Placeholder for the triggering agent's ID, stored when extra checks are triggered by the recheck
+/// timer rather than by a failure.
 pub const RECHECK_ORIGIN: &str = "recheck";
 
-/// The state needed to decide whether to confirm a region's new failure streak.
+/// The state needed to decide whether to run confirmation checks when a region starts failing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmationInput {
     /// Whether the monitor enables confirmation checks (`policy.confirm`).
@@ -49,12 +51,12 @@ pub struct ConfirmationInput {
     pub timeout: TimeDelta,
     /// The evaluation that includes this failure.
     pub evaluation: Evaluation,
-    /// Whether the agent that reported the failure is distrusted.
+    /// Whether the agent that reported the failure is considered unreliable.
     #[serde(rename = "discredited")]
     pub distrusted: bool,
     /// The monitor's most recent confirmation.
     pub last: Option<LastConfirmation>,
-    /// When the first failure of the streak started.
+    /// Start time of the first of the region's consecutive failed checks.
     #[serde(rename = "streak_began")]
     pub streak_started_at: Timestamp,
     #[serde(rename = "recent")]
@@ -69,7 +71,7 @@ pub struct LastConfirmation {
     pub active: bool,
 }
 
-/// The number of confirmations requested within the last [`RATE_LIMIT_WINDOW_MS`].
+/// The number of confirmations requested within the last [`RATE_LIMIT_WINDOW`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmationCounts {
     /// Confirmations triggered by this agent's failures.
@@ -93,8 +95,8 @@ impl ConfirmationCounts {
         limits.into_iter().find_map(|(is_reached, limit)| is_reached.then_some(limit))
     }
 
-    /// Returns `true` if there is budget for a recheck. A third of each limit is reserved for first
-    /// failures.
+    /// Returns `true` if the rate limits allow a recheck. A third of each limit is reserved for
+    /// confirming new failures.
     pub fn allows_recheck(self) -> bool {
         self.host_count < MAX_PER_HOST * 2 / 3
             && self.organisation_count < MAX_PER_ORGANISATION * 2 / 3
@@ -134,15 +136,15 @@ pub enum SkipReason {
     /// Every region is already down, or the monitor has no regions.
     #[serde(rename = "nothing_to_ask")]
     NothingToConfirm,
-    /// The agent that reported the failure is distrusted.
+    /// The agent that reported the failure is considered unreliable.
     #[serde(rename = "discredited")]
     Distrusted,
-    /// A confirmation was already requested for this streak.
+    /// Confirmation checks have already been requested since the region started failing.
     #[serde(rename = "asked")]
     AlreadyRequested,
     /// A confirmation of this monitor is still running.
     Active,
-    /// The last confirmation was requested less than [`COOLDOWN_MS`] ago.
+    /// The last confirmation was requested less than [`COOLDOWN`] ago.
     #[serde(rename = "rested")]
     Cooldown,
     #[serde(rename = "origin_cap")]
@@ -205,8 +207,8 @@ pub fn describe_skip_reason(reason: &str) -> String {
     }
 }
 
-/// Returns `true` if a scheduled check that failed at `failed_at` may request a confirmation, given
-/// a streak of `failures` since `streak_started_at`.
+/// Returns `true` if a scheduled check that failed at `failed_at` may trigger confirmation checks.
+/// `failures` is the number of consecutive failures since `streak_started_at`.
 ///
 /// Failures after the first also qualify, because the first request may have been skipped for a
 /// temporary reason.
@@ -219,7 +221,7 @@ pub fn may_request(
     failures <= fail_after.max(2) || failed_at - streak_started_at <= RETRY_WINDOW
 }
 
-/// Decides whether to request a confirmation for a region's new failure streak.
+/// Decides whether to request confirmation checks when a region starts failing.
 pub fn decide(input: &ConfirmationInput, now: Timestamp) -> Decision {
     match skip_reason(input, now) {
         Some(reason) => Decision::Skip(reason),
@@ -233,7 +235,8 @@ pub fn decide(input: &ConfirmationInput, now: Timestamp) -> Decision {
 fn skip_reason(input: &ConfirmationInput, now: Timestamp) -> Option<SkipReason> {
     let evaluation = &input.evaluation;
     let region_count = evaluation.regions.len();
-    // Keep confirming while there is a failure rate, because it may have turned into a full outage.
+    // Keep requesting confirmation checks while failures are intermittent, because they may have
+    // turned into a full outage.
     let undecided = evaluation.regions_in(RegionState::Down).count() < region_count
         || evaluation.is_failure_rate();
     let is_down = evaluation.verdict == Verdict::Down && !evaluation.is_failure_rate();

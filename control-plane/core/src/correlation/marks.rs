@@ -1,28 +1,28 @@
-//! Tracks which checks of a confirmation round have been counted.
+//! Deduplicates the results of confirmation checks.
 //!
-//! Checks can arrive out of index order, because they may run concurrently and their batches may be
-//! reordered.
+//! Results can arrive out of index order, because the checks may run concurrently and their batches
+//! may be reordered.
 
 use crate::ids::ConfirmationId;
 use serde::{Deserialize, Serialize};
 
-/// Identifies one check within a confirmation round.
+/// Identifies one check in a series of confirmation checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmationCheckId {
     pub id: ConfirmationId,
-    /// Position of the check in the round, starting at 1.
+    /// Position of the check in its series, starting at 1.
     pub index: u32,
 }
 
-/// A sliding window that deduplicates the checks of one confirmation round.
+/// A sliding window that deduplicates the results of one series of confirmation checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmationDedup {
     pub id: ConfirmationId,
-    /// The highest index that was counted.
+    /// The highest check index seen so far.
     #[serde(rename = "index")]
     pub highest_index: u32,
-    /// Bit `k` is set if check `highest_index - k` was counted. Checks that fall outside the window
-    /// are assumed to have been counted.
+    /// Bit `k` is set if check `highest_index - k` has been seen. Checks that fall outside the
+    /// window are treated as duplicates.
     #[serde(rename = "below")]
     pub bitmap: u64,
 }
@@ -32,7 +32,7 @@ impl ConfirmationDedup {
         Self { id: check.id, highest_index: check.index, bitmap: 1 }
     }
 
-    /// Returns `true` if `check` has already been counted.
+    /// Returns `true` if `check` has already been seen.
     pub(super) fn contains(self, check: ConfirmationCheckId) -> bool {
         let offset = self.highest_index.checked_sub(check.index).filter(|_| self.id == check.id);
         offset
@@ -52,7 +52,8 @@ impl ConfirmationDedup {
         }
     }
 
-    /// Records the latest counted check. A check from a different round resets the window.
+    /// Adds the most recent check to the window. A check with a different confirmation ID resets
+    /// the window.
     pub(super) fn record_latest(
         window: Option<Self>,
         check: Option<ConfirmationCheckId>,
@@ -62,7 +63,8 @@ impl ConfirmationDedup {
         Some(same_round.map_or_else(|| Self::new(check), |window| window.with_check(check)))
     }
 
-    /// Records a check that arrived out of order. Checks from an older round are ignored.
+    /// Records a check that arrived out of order. Checks with a different confirmation ID are
+    /// ignored.
     pub(super) fn record_late(
         window: Option<Self>,
         check: Option<ConfirmationCheckId>,

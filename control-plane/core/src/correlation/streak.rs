@@ -28,12 +28,13 @@ pub const MAX_REPORT_AGE: TimeDelta = TimeDelta::from_mins(10);
 /// the clock has moved backwards.
 const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_secs(10);
 
-/// The stored state of a region that is not steadily up.
+/// The stored state of a monitor in one region. Regions whose checks keep passing have no row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateRow {
     pub revision: i64,
     pub state: RegionState,
-    /// When the streak that led to `state` started, or `None` if that predates the stored data.
+    /// Start time of the first of the consecutive checks that led to `state`, or `None` if that
+    /// predates the stored data.
     pub since: Option<Timestamp>,
     pub failures: u32,
     pub successes: u32,
@@ -41,17 +42,17 @@ pub struct StateRow {
     pub streak_started_at: Option<Timestamp>,
     #[serde(rename = "newest_slot")]
     pub latest_slot: i64,
-    /// Start time of the latest counted check, even if it was inconclusive.
+    /// Start time of the latest check applied to this row, even if its result was inconclusive.
     #[serde(rename = "newest_at")]
     pub latest_check_at: Option<Timestamp>,
-    /// Start time of the latest check that broke a streak, such as a success after failures. Checks
-    /// that started earlier can no longer join a streak.
+    /// Start time of the latest check that reset the counters, such as a success after failures.
+    /// Late results of earlier checks are ignored.
     #[serde(rename = "broken_at")]
     pub streak_broken_at: Option<Timestamp>,
-    /// The checks already counted from the latest confirmation round.
+    /// The latest confirmation checks applied to this row, used to detect duplicates.
     #[serde(rename = "burst")]
     pub confirmation: Option<ConfirmationDedup>,
-    /// Start time of the latest conclusive check.
+    /// Start time of the latest check that showed whether the target is healthy.
     pub observed_at: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
@@ -61,8 +62,8 @@ pub struct StateRow {
 }
 
 impl StateRow {
-    /// Resets the state when a distrusted agent regains trust, so that the next check decides it.
-    /// Only the fields that order reports are kept.
+    /// Resets the state when an unreliable agent is trusted again, so that the next check decides
+    /// it. Only the fields that detect duplicate and out-of-order reports are kept.
     #[must_use]
     pub fn reset_after_distrust(self) -> Self {
         Self {
@@ -72,7 +73,8 @@ impl StateRow {
         }
     }
 
-    /// Resets the state to unknown, keeping the fields that order reports.
+    /// Resets the state to unknown, keeping the fields that detect duplicate and out-of-order
+    /// reports.
     fn reset_to_unknown(self) -> Self {
         Self {
             state: RegionState::Unknown,
@@ -88,14 +90,14 @@ impl StateRow {
         }
     }
 
-    /// Ends the current streak.
+    /// Resets the counts of consecutive failures and successes.
     fn break_streak(&mut self) {
         (self.failures, self.successes, self.streak_started_at) = (0, 0, None);
         self.streak_broken_at = self.latest_check_at;
     }
 
-    /// Returns the state that the current failure streak leads to, or `None` if there are no
-    /// failures.
+    /// Returns the state that the region enters if its current failures continue, or `None` if
+    /// there are no failures.
     fn failure_state(&self) -> Option<RegionState> {
         let inconclusive = self.reason.as_deref().is_some_and(is_inconclusive);
         let state = if inconclusive { RegionState::Unknown } else { RegionState::Down };
@@ -106,9 +108,10 @@ impl StateRow {
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckReport {
-    /// The check's slot. A confirmation check uses the latest slot that was due when it started.
+    /// The check's position in the monitor's schedule. A confirmation check uses the latest slot
+    /// that was due when it started.
     pub slot: i64,
-    /// The check's position in its confirmation round, or `None` for a scheduled check.
+    /// Identifies a confirmation check. `None` for a scheduled check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "burst")]
     pub confirmation: Option<ConfirmationCheckId>,
@@ -140,10 +143,10 @@ impl SlotReport {
         }
     }
 
-    /// Returns the key by which reports are ordered for counting.
+    /// Returns the key that sorts reports into processing order.
     ///
-    /// The key includes the start time, because a confirmation check may start between a slot
-    /// becoming due and its scheduled check starting.
+    /// The key includes the start time, because a confirmation check may start after a scheduled
+    /// check is due but before it starts.
     pub fn sort_key(&self) -> (i64, Timestamp) {
         match self {
             Self::Check(check) => (check.slot, check.started_at),
@@ -184,7 +187,8 @@ pub struct LatestCheck {
 }
 
 impl CheckReport {
-    /// Returns the state that a streak of results like this one leads to, or `None` for a success.
+    /// Returns the state that the region enters if this failure keeps repeating, or `None` if the
+    /// check succeeded.
     fn failure_state(&self) -> Option<RegionState> {
         match self.outcome {
             Outcome::Ok | Outcome::Degraded => None,
@@ -215,8 +219,8 @@ pub fn is_inconclusive(reason: &str) -> bool {
         || matches!(reason, "agent_fault" | TOKEN_SERVER_REASON)
 }
 
-/// Tracks streaks for one monitor, region and revision. Expects reports in [`SlotReport::sort_key`]
-/// order.
+/// Counts consecutive failures and successes for one monitor, region and revision. Expects reports
+/// in [`SlotReport::sort_key`] order.
 #[derive(Debug, Clone)]
 pub struct StreakCounter {
     revision: i64,
@@ -226,19 +230,20 @@ pub struct StreakCounter {
 }
 
 impl StreakCounter {
-    /// Creates a counter from the stored state. `latest` is only used if there is no `row`.
+    /// Creates a counter from the stored state. `latest_check` is only used if there is no `row`.
     pub fn new(
         revision: i64,
         thresholds: Thresholds,
         row: Option<StateRow>,
         latest: Option<LatestCheck>,
     ) -> Self {
-        // Streaks don't carry over between revisions, because the check itself has changed.
+        // Discard the counts from another revision of the monitor, because the check itself has
+        // changed.
         let row = row.filter(|row| row.revision == revision);
         Self { revision, thresholds, row, latest }
     }
 
-    /// Returns the state after the reports counted so far.
+    /// Returns the state after the reports recorded so far.
     pub fn row(&self) -> Option<&StateRow> {
         self.row.as_ref()
     }
@@ -248,12 +253,12 @@ impl StreakCounter {
         self.row
     }
 
-    /// Updates the streak with a report received at `now`.
+    /// Updates the counts of consecutive failures and successes with a report received at `now`.
     ///
-    /// Each check is counted at most once. A scheduled check is ignored if its slot or a later slot
-    /// was already counted, and confirmation checks are deduplicated by index.
+    /// Each check is applied at most once. A scheduled check is ignored if its slot or a later slot
+    /// was already recorded, and confirmation checks are deduplicated by index.
     ///
-    /// A failure that arrives out of order can still join the current streak, unless a success
+    /// A failure that arrives out of order still increments the failure count, unless a success
     /// started after it. A late success never overrides checks that started after it.
     pub fn record(&mut self, report: &SlotReport, now: Timestamp) -> ReportDisposition {
         self.discard_future_timestamps(now);
@@ -297,7 +302,7 @@ impl StreakCounter {
         }
     }
 
-    /// Returns the latest slot that has been counted.
+    /// Returns the latest schedule slot for which a report has been recorded.
     pub fn latest_slot(&self) -> Option<i64> {
         match &self.row {
             Some(row) => Some(row.latest_slot),
@@ -315,7 +320,7 @@ impl StreakCounter {
         }
     }
 
-    /// Counts an out-of-order check, which started no later than `latest_check_at`.
+    /// Applies an out-of-order check, which started no later than `latest_check_at`.
     fn count_late_report(
         &mut self,
         check: &CheckReport,
@@ -338,8 +343,8 @@ impl StreakCounter {
                 }
                 transition_on_failures(row, failure_state, self.thresholds.fail_after);
             }
-            // The late check splits the streak. We don't know how many failures followed it, only
-            // that the latest check failed, so restart the count at 1.
+            // The out-of-order check interrupts the consecutive failures. Only the latest check is
+            // known to have failed after it, so restart the count at 1.
             _ => {
                 row.streak_broken_at = Some(check.started_at);
                 if row.failures > 0 && streak_start.is_some_and(|at| at < check.started_at) {
@@ -395,8 +400,8 @@ impl StreakCounter {
         self.latest = Some(LatestCheck { slot, started_at: check.started_at });
     }
 
-    /// Returns the latest slot once `check` has been counted. Confirmation checks don't advance the
-    /// slot, because its scheduled check may still arrive.
+    /// Returns the value of `latest_slot` after applying `check`. Confirmation checks don't advance
+    /// it, because the slot's scheduled check may still arrive.
     fn latest_slot_after(&self, check: &CheckReport) -> i64 {
         match check.confirmation {
             None => check.slot,
@@ -430,7 +435,7 @@ impl StreakCounter {
         }
     }
 
-    /// Ends the streak if its latest conclusive check is stale.
+    /// Resets the counters and marks the state as unknown if the last pass or failure is stale.
     fn end_stale_streak(&mut self, started_at: Timestamp) {
         let stale_after = self.thresholds.stale_after;
         let Some(row) = &mut self.row else { return };

@@ -34,14 +34,15 @@ pub struct Evaluation {
     pub no_data: u32,
     /// The most common reason among the failing regions.
     pub cause: Option<String>,
-    /// The voting regions. Non-voting regions are appended if there are too few voters to reach the
-    /// quorum.
+    /// The regions that count towards the quorum. If they are too few to reach it, the excluded
+    /// regions are appended.
     pub regions: Vec<RegionView>,
     /// Whether the verdict only persists because regions need more successes to recover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_prolonged")]
     pub is_recovering: bool,
-    /// Time of the latest failure in a region that is down. Only set below the quorum.
+    /// Time of the latest failure in a region that is down. Only set while too few regions are down
+    /// to reach the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "failed_at")]
     pub last_failed_at: Option<Timestamp>,
@@ -54,7 +55,7 @@ pub struct Evaluation {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_in_doubt")]
     pub is_recovery_uncertain: bool,
-    /// Percentage of checks that failed, if a failure rate was detected.
+    /// Percentage of checks that failed, if the monitor is failing intermittently.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "percent")]
     pub failure_percent: Option<u32>,
@@ -72,7 +73,8 @@ impl Evaluation {
         self.is_failure_rate() || (self.verdict == Verdict::Degraded && some_addresses_fail)
     }
 
-    /// Returns when the first region went down, which is the start of an incident below the quorum.
+    /// Returns when the first region went down. An incident that hasn't reached the quorum uses
+    /// this as its start time.
     pub fn first_down_at(&self) -> Option<Timestamp> {
         self.regions_in(RegionState::Down).filter_map(|region| region.since).min()
     }
@@ -90,7 +92,8 @@ impl Evaluation {
         self.regions.iter().filter(move |region| region.state == state)
     }
 
-    /// Returns when the `previous` verdict lost its quorum of failing regions, if known.
+    /// Returns when the number of failing regions dropped too low to sustain `previous_verdict`, if
+    /// known.
     pub fn verdict_ended_at(&self, previous: Verdict) -> Option<Timestamp> {
         use RegionState::{Degraded, Unknown, Up};
         let states: &[RegionState] = match previous {
@@ -114,7 +117,7 @@ impl Evaluation {
     }
 }
 
-/// Like [`evaluate`], but each region is paired with whether it has a vote.
+/// Like [`evaluate`], but each region is paired with whether it counts towards the quorum.
 pub fn evaluate_votes(
     regions: impl Iterator<Item = (RegionView, bool)>,
     quorum: Quorum,

@@ -8,7 +8,7 @@ use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
 
-/// Reason code for a region that is `unknown` because its agent is distrusted.
+/// Reason code for a region that is `unknown` because its agent is considered unreliable.
 pub const DISTRUSTED: &str = "discredited";
 /// Reason code for a region that is `unknown` because its agent is offline. Also used as the cause
 /// of the incident for that agent or region.
@@ -168,8 +168,8 @@ fn base_view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> 
     }
 
     let row = region.row.as_ref().filter(|row| row.revision == assignment.revision);
-    // New results are sent ahead of a backlog, and new failures count without waiting for the older
-    // results.
+    // An agent that is catching up sends its latest results first. Act on recent failures without
+    // waiting for the older results.
     let is_failing = row.is_some_and(|row| {
         let is_recent = row.observed_at.is_some_and(|at| is_fresh(at, stale_after, now));
         row.state == RegionState::Down && row.failures > 0 && is_recent
@@ -220,24 +220,25 @@ fn is_fresh(at: Timestamp, stale_after: TimeDelta, now: Timestamp) -> bool {
 
 /// An agent that lags by more than this is assumed to be sending a backlog.
 ///
-/// Agents seal a batch at least every 10 seconds, and a pending slot can add another 20 seconds.
+/// Agents finish a batch of results at least every 10 seconds, and an unfinished check can add
+/// another 20 seconds.
 pub(crate) const MAX_REPORTING_LAG: TimeDelta = TimeDelta::from_secs(35);
 
 /// An agent's latest observation of a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LastObservation {
-    /// When the current failure streak started, or `None` if the target is healthy.
+    /// When the current run of consecutive failures started, or `None` if the target is healthy.
     pub failing_since: Option<Timestamp>,
     /// Start of the known run of successful checks, or `None` if the target is failing.
     pub healthy_since: Option<Timestamp>,
     pub at: Timestamp,
 }
 
-/// Returns the latest observation by the region's agent, even if the agent is distrusted. Returns
-/// `None` if there is no recent conclusive result.
+/// Returns the latest observation by the region's agent, even if the agent is considered
+/// unreliable. Returns `None` if no recent check passed or failed.
 ///
-/// A missing state row implies that the last two slots succeeded, because rows are kept for one
-/// extra success before the region counts as steadily up.
+/// A missing state row implies that the last two scheduled checks succeeded, because a row is only
+/// deleted after one extra success.
 pub fn last_observation(
     region: &MonitorRegion,
     stale_after: TimeDelta,

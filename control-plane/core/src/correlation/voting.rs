@@ -45,7 +45,7 @@ pub struct VoteEligibility {
     pub is_revoked: bool,
 }
 
-/// Returns the reason why each region is excluded from the quorum, or `None` for regions that vote.
+/// Returns, for each region, why it is excluded from the quorum, or `None` if it is included.
 pub fn vote_exclusions(regions: &[VoteEligibility]) -> Vec<Option<VoteExclusion>> {
     let first_check = regions.iter().filter_map(|region| region.able_at).min();
     let exclusion_for = |region: &VoteEligibility| {

@@ -185,8 +185,8 @@ fn build_failure(findings: &[Finding<'_>]) -> Failure {
     }
 }
 
-/// Returns the condition for an incident that no longer has any slow monitors. `end` is the end
-/// time and end reason of the region's latest slowdown.
+/// Decides how to resolve an incident that no longer has any slow monitors. `slowdown_end` is when
+/// and why the region's latest slowdown ended.
 fn resolution_condition(
     incident: &Incident,
     end: Option<(Timestamp, SlowdownEndReason)>,

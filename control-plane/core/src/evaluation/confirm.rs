@@ -25,7 +25,8 @@ use std::collections::BTreeMap;
 pub struct ConfirmationBudget {
     /// Recent confirmations, as `(triggering agent ID, target host, count)`.
     pub recent: Vec<(String, String, u32)>,
-    /// The latest failure confirmation and the revision that it checked, keyed by monitor ID.
+    /// Each monitor's latest request for confirmation checks, with the monitor revision that it
+    /// applied to.
     pub latest_by_monitor: BTreeMap<MonitorId, (i64, LastConfirmation)>,
     pub targets: Vec<ConfirmationTarget>,
 }
@@ -41,7 +42,7 @@ pub struct ConfirmationTarget {
     pub capabilities: Vec<String>,
 }
 
-/// A confirmation to request.
+/// A new request for extra checks that confirm a failure.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewConfirmation {
     pub id: ConfirmationId,
@@ -117,8 +118,8 @@ pub fn confirm<'a>(
 }
 
 impl ConfirmationBudget {
-    /// Returns `true` if the rate limits allow a confirmation for `changes`. Only requires the
-    /// `recent` field to be loaded.
+    /// Returns `true` if the rate limits allow confirmation checks for `changes`. Only requires
+    /// `recent_requests` to be loaded.
     pub fn has_capacity(&self, monitor: &MonitorWithRegions, changes: &MonitorChanges) -> bool {
         let host = monitor.spec.connection_host();
         changes
@@ -129,7 +130,7 @@ impl ConfirmationBudget {
                 && self.recheck_availability(monitor) == RecheckAvailability::Available)
     }
 
-    /// Returns whether the rate limits allow rechecking `monitor`. Only requires the `recent` field
+    /// Returns whether the rate limits allow rechecking `monitor`. Only requires `recent_requests`
     /// to be loaded.
     pub fn recheck_availability(&self, monitor: &MonitorWithRegions) -> RecheckAvailability {
         if self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host()).allows_recheck() {
@@ -186,8 +187,8 @@ impl ConfirmationBudget {
         is_allowed.then(|| self.build_round(monitor, (None, 1), new_id, now))?
     }
 
-    /// Builds a confirmation round, or returns `None` if no agent can run it. `origin` is the
-    /// region and agent whose failure triggered the round.
+    /// Builds a request for confirmation checks, or returns `None` if no agent can run them.
+    /// `origin` is the region and agent whose failure triggered the request.
     fn build_round(
         &self,
         monitor: &MonitorWithRegions,

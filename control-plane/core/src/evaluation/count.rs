@@ -15,8 +15,8 @@ use hyperverge_protocol::monitor::MonitorSpec;
 pub struct RegionUpdate {
     /// The new state row, or `None` if the region is steadily up or has no data yet.
     pub row: Option<StateRow>,
-    /// When the current failure streak started, if any report qualifies for a confirmation. `None`
-    /// if the last report ended the streak.
+    /// When the region started failing, if any report should trigger confirmation checks. `None` if
+    /// the last report ended the failures.
     pub streak_started_at: Option<Timestamp>,
     /// The state row at the time of recovery, if a later success has already deleted the row.
     pub recovery_row: Option<StateRow>,
@@ -110,8 +110,8 @@ pub fn update_failure_rate<'a>(
     recent.apply_to(regions);
 }
 
-/// Builds the recovery row for a region whose first check after an edit succeeded. Returns `None`
-/// if the region wasn't failing before the edit.
+/// Builds the `up` state row for a region whose first check after a monitor edit succeeded. Returns
+/// `None` if the region wasn't failing before the edit.
 fn recovery_row_after_edit(
     row: StateRow,
     revision: i64,
@@ -135,7 +135,8 @@ fn recovery_row_after_edit(
     })
 }
 
-/// Returns when the current failure streak started, unless its failures are inconclusive.
+/// Returns when the current consecutive failures started, unless they are unrelated to the target's
+/// health.
 fn failing_since(row: Option<&StateRow>) -> Option<Timestamp> {
     let row = row.filter(|row| row.failures > 0)?;
     let inconclusive = row.reason.as_deref().is_some_and(is_inconclusive);

@@ -30,8 +30,8 @@ pub fn evaluate(
     evaluate_with_override(snapshot, reports, (group_wait, None), now)
 }
 
-/// Like [`evaluate`], but can skip a flapping incident's settling period (see
-/// [`Input::settle_skipped_by`]).
+/// Like [`evaluate`], but can resolve a flapping incident without waiting for the monitor to stay
+/// up (see [`Input::settle_skipped_by`]).
 pub(super) fn evaluate_with_override(
     snapshot: &mut MonitorSnapshot,
     reports: &[RegionReports],
@@ -225,8 +225,8 @@ fn apply_region_reports(
         .outdated_history
         .map_or(changes.outdated_history, |outdated| outdated.merge(changes.outdated_history));
     let is_unchanged = update.row == region.row;
-    // Keep the recovery row in memory even if it isn't stored, because the verdict needs the
-    // recovery time.
+    // Keep a recovered region's row in memory even if it isn't stored, because the verdict needs
+    // the recovery time.
     region.row = update.row.clone().or(update.recovery_row);
     if is_unchanged {
         return;

@@ -65,8 +65,8 @@ pub struct MonitorState {
     /// Incremented on every change.
     pub generation: i64,
     pub verdict: Verdict,
-    /// How widespread the failure is, or `None` if no region is failing. Monitors with a scope are
-    /// evaluated in every round.
+    /// How widespread the failure is, or `None` if no region is failing. While this is set, the
+    /// monitor is re-evaluated periodically.
     pub scope: Option<Scope>,
     pub since: Timestamp,
     /// Recent times at which the monitor's incidents opened or resolved, oldest first.
@@ -103,9 +103,9 @@ pub struct MonitorSnapshot {
 pub struct RegionReports {
     pub region_id: RegionId,
     pub reports: Vec<SlotReport>,
-    /// The latest check that was stored before these reports.
+    /// The latest check that was stored before these reports arrived.
     pub previous_check: Option<LatestCheck>,
-    /// The agent that sent a non-routine report, such as a failure.
+    /// The agent that reported anything other than a successful scheduled check, if any.
     pub failing_agent: Option<String>,
 }
 
@@ -158,7 +158,7 @@ impl OutdatedHistory {
     }
 }
 
-/// A recently started streak of failed scheduled checks in one region.
+/// Consecutive failures of scheduled checks that started recently in one region.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailureStreak {
     pub region_id: RegionId,

@@ -7,7 +7,7 @@ use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 
-/// An outage that [`super::unchanged_until`] has found to need no evaluation before `until`.
+/// An outage whose monitor needs no re-evaluation before `until` (see [`super::unchanged_until`]).
 #[derive(Debug, Clone)]
 pub struct OngoingOutage {
     pub until: Timestamp,

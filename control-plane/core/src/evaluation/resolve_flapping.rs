@@ -1,8 +1,7 @@
-//! Resolves a flapping incident at a user's request, without waiting for it to settle.
+//! Resolves a flapping incident at a user's request, without waiting for the monitor to stay up.
 //!
-//! This runs a normal evaluation that skips the settling period. Proof of recovery is still
-//! required, and the incident's duration and recovery notification are the same as if it had
-//! settled.
+//! This runs a normal evaluation that skips the waiting period. Checks must still show a recovery,
+//! and the incident's duration and recovery notification are the same as after the full wait.
 
 use super::evaluate::{evaluate_with_override, is_starting_to_fail};
 use super::{MonitorChanges, MonitorSnapshot};

@@ -22,8 +22,8 @@ pub(super) fn is_restarting(
         && restarting_regions(monitor, evaluation, now).next().is_some()
 }
 
-/// Returns `true` if the incident should stay open, because a region that was failing has restarted
-/// rather than recovered.
+/// Returns `true` if the incident should stay open, because a failing region's state was reset by a
+/// monitor edit rather than by a recovery.
 pub(super) fn is_awaiting_restarted_region(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,

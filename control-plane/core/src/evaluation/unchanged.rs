@@ -91,7 +91,7 @@ fn is_unchanged_at(
     changes.state.is_none() && changes.change.is_none() && !changes.is_recheck_due
 }
 
-/// Returns `true` if the region is down and its latest completed slot failed.
+/// Returns `true` if the region is down and its latest completed scheduled check failed.
 fn is_still_failing(region: &MonitorRegion) -> bool {
     let Some((assignment, row)) = region.assignment.as_ref().zip(region.row.as_ref()) else {
         return false;

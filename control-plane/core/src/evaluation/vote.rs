@@ -10,7 +10,7 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use hyperverge_protocol::outcome::Reason;
 
 impl MonitorWithRegions {
-    /// Evaluates the monitor's regions at `now`, given the `previous` verdict.
+    /// Evaluates the monitor's regions at `now`, taking `previous_verdict` into account.
     pub fn compute_verdict(&self, now: Timestamp, previous: Verdict) -> Evaluation {
         compute_verdict(&self.regions, &self.spec, previous, now)
     }
@@ -26,9 +26,10 @@ impl MonitorWithRegions {
         }
     }
 
-    /// Returns the latest time at or after which a quorum of regions started a failed check.
+    /// Returns the latest time since which enough regions to form a quorum have each started a
+    /// check that failed.
     ///
-    /// Returns `None` if the verdict is due to a failure rate, because the latest checks may have
+    /// Returns `None` if the monitor is failing intermittently, because its latest checks may have
     /// passed.
     pub fn quorum_failed_at(&self, now: Timestamp) -> Option<Timestamp> {
         let evaluation = self.compute_verdict(now, Verdict::Down);
@@ -64,8 +65,8 @@ impl MonitorWithRegions {
 
 /// Computes the verdict for `regions`.
 ///
-/// A region counts as down until it passes `recover_after` checks. This can extend the `previous`
-/// verdict, but never causes a worse verdict.
+/// A region counts as down until it passes `recover_after` checks. This can prolong
+/// `previous_verdict`, but never causes a worse verdict.
 pub fn compute_verdict(
     regions: &[MonitorRegion],
     spec: &MonitorSpec,

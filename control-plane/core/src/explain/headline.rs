@@ -29,7 +29,8 @@ pub struct NoticeStatus<'a> {
     pub created_at: Timestamp,
     pub settled_at: Option<Timestamp>,
     pub last_error: Option<&'a str>,
-    /// The name of the group's lead, if the incident was announced as part of a group.
+    /// The name of the group's primary incident, if this incident was included in a grouped
+    /// notification.
     pub group_lead: Option<&'a str>,
     /// Whether the notification was low priority, because fewer regions than the quorum were down.
     pub is_low_priority: bool,

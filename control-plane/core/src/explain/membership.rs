@@ -21,8 +21,8 @@ words!(
     Listed = "listed"
 );
 
-/// Describes how users were notified of an incident with the given `role`. `lead` is the name of
-/// the group's lead subject.
+/// Describes how users were notified of an incident with the given `role` in its group.
+/// `primary_name` is the name of the group's primary incident.
 pub fn membership_clause(role: Role, lead: &str, was_notified: bool) -> String {
     match (role, was_notified) {
         (Role::Lead, true) => "its notifications include the whole group".to_owned(),

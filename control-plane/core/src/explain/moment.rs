@@ -14,7 +14,7 @@ pub struct MonitorAtTime<'a> {
     pub spec: Option<&'a MonitorSpec>,
     /// The evaluation at that time, or `None` if the results have since been deleted.
     pub evaluation: Option<&'a Evaluation>,
-    /// The monitor's regions, including their streaks where known.
+    /// The monitor's regions, including their counts of consecutive failures where known.
     pub regions: &'a [MonitorRegion],
     pub notification_state: NotificationState<'a>,
 }

@@ -64,8 +64,8 @@ fn describe_no_data(reason: &str) -> String {
         _ if reason.starts_with("policy") || reason.starts_with("unsupported") => {
             explain_reason(reason)
         }
-        // Any other reason comes from a failed check, in a region whose streak is still too short
-        // to decide its new state.
+        // Any other reason comes from a failed check, in a region that has too few consecutive
+        // failures to be marked as down.
         _ => {
             return format!(
                 "too few checks so far, and the newest failed: {}",

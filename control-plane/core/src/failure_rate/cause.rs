@@ -6,8 +6,8 @@ use crate::time::Timestamp;
 use hyperverge_protocol::legacy;
 use serde::{Deserialize, Serialize};
 
-/// A backend server is blamed if it served all of the recent failures, looking back at most this
-/// many.
+/// Maximum number of recent failures examined when deciding whether one backend server caused them
+/// all.
 const MAX_TRACKED_FAILURES: u32 = 20;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

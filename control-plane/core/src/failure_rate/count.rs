@@ -12,8 +12,8 @@ use hyperverge_protocol::outcome::Outcome;
 /// failure rate is active.
 const MIN_OUTAGE_FAILURES: u32 = 4;
 const MIN_HEALTHY_CHECKS: u32 = 3;
-/// If every region passes this many checks and then fails as many, that is enough to indicate an
-/// outage.
+/// An outage is assumed if every region passes this many consecutive checks and then fails this
+/// many.
 const MIN_GLOBAL_OUTAGE_CHECKS: u32 = 2;
 /// Number of consecutive successes, across all regions, after which past failures are discarded.
 const SUCCESSES_TO_RESET: u32 = 60;
@@ -64,7 +64,8 @@ impl RecentChecks {
     /// everything if `rule` is `None`.
     pub fn expire(&mut self, rule: Option<&FailureRateRule>, now: Timestamp) {
         let Some(rule) = rule else { return *self = Self::default() };
-        // Keep the state if there are no voters, which happens briefly after the target changes.
+        // Keep the state if no region counts towards the quorum, which happens briefly after the
+        // target changes.
         if rule.voters.is_empty() {
             return;
         }
@@ -78,8 +79,8 @@ impl RecentChecks {
         self.episodes.retain(|episode| episode.started_at <= now + MAX_CLOCK_SKEW);
 
         let max_age = rule.interval.saturating_mul(i64::from(WINDOW_SIZE));
-        // Drop the failure runs of regions that stopped reporting, since no success will ever end
-        // them.
+        // Forget the consecutive failures of regions that stopped reporting, because no success
+        // will arrive to end them.
         let is_stale = |window: &Window| now - window.checked_at > max_age.max(MAX_REPORT_AGE);
         for window in self.regions.values_mut().filter(|window| is_stale(window)) {
             window.run.take_if(|run| run.is_counting());
@@ -198,14 +199,14 @@ impl RecentChecks {
         }
     }
 
-    /// Returns `true` if the last `checks` checks succeeded, and no ongoing failure run could still
-    /// count towards the rate.
+    /// Returns `true` if the last `check_count` checks succeeded, and no region has ongoing
+    /// failures that could still raise the failure rate.
     pub(super) fn has_consecutive_successes(&self, checks: u32) -> bool {
         let is_failing = |window: &Window| window.run.is_some_and(FailureRun::is_counting);
         self.consecutive_successes >= checks && !self.regions.values().any(is_failing)
     }
 
-    /// Clears all state except ongoing failure runs.
+    /// Clears all state except each region's current run of consecutive failures.
     pub(super) fn reset(&mut self) {
         let mut regions = std::mem::take(&mut self.regions);
         regions.retain(|_, window| window.run.is_some());

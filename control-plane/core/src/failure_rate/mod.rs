@@ -35,8 +35,8 @@ pub use window::WINDOW_SIZE;
 
 /// Number of consecutive successes, across all regions, that rule out a suspected failure rate.
 const SUCCESSES_TO_CLEAR_SUSPICION: u32 = 16;
-/// The range of episode counts in which extra checks can speed up detection. Beyond this range they
-/// have evidently not helped.
+/// Extra checks run to speed up detection while the number of separate failure episodes is in this
+/// range. Beyond it, they have evidently not helped.
 const RECHECK_EPISODE_RANGE: std::ops::Range<usize> = 3..12;
 
 /// A monitor's recent check outcomes, used to detect failure rates. Empty until a check fails.
@@ -46,22 +46,25 @@ pub struct RecentChecks {
     regions: BTreeMap<RegionId, Window>,
     /// The most recent failure episodes, oldest first.
     episodes: Vec<FailureEpisode>,
-    /// Number of successes across all regions since the last counted failure.
+    /// Number of successes across all regions since the last failure that contributed to the
+    /// failure rate.
     #[serde(rename = "good_in_a_row")]
     consecutive_successes: u32,
-    /// The time up to which successes have been inferred from elapsed time.
+    /// Successful checks aren't always recorded. This is the time up to which their number has been
+    /// estimated from elapsed time.
     #[serde(rename = "derived_until")]
     inferred_until: Timestamp,
     cause: Cause,
     rate: Option<ActiveRate>,
-    /// When the last failure rate ended. Cleared by the next failure.
+    /// When the last period of intermittent failures ended. Cleared by the next failure.
     ended_at: Option<Timestamp>,
-    /// The quorum at the time of the last counted failure.
+    /// The monitor's quorum when a failure last contributed to the failure rate.
     #[serde(rename = "needed")]
     quorum: usize,
 }
 
-/// A group of failures that started within one round of checks, identified by its first failure.
+/// A group of failures that started at most one check interval apart, identified by its first
+/// failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct FailureEpisode {
     #[serde(rename = "began_at")]
@@ -69,7 +72,7 @@ struct FailureEpisode {
     region_id: RegionId,
 }
 
-/// An ongoing failure rate.
+/// An ongoing period of intermittent failures.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct ActiveRate {
     since: Timestamp,
@@ -79,8 +82,8 @@ struct ActiveRate {
     is_down: bool,
     /// When `is_down` last changed.
     state_since: Timestamp,
-    /// Number of regions that must be failing for the rate to stay active. Stored so that adding or
-    /// removing a region doesn't end the rate.
+    /// Number of regions that must keep failing for the failure rate to count as elevated. Stored
+    /// so that adding or removing a region doesn't look like a recovery.
     #[serde(default)]
     #[serde(rename = "needed")]
     min_regions: Option<usize>,
@@ -141,7 +144,7 @@ impl RecentChecks {
         !self.is_tracking() && (is_settled || self.regions.is_empty())
     }
 
-    /// Returns when the last failure rate ended, unless a check has failed since.
+    /// Returns when the failure rate last returned to normal, unless a check has failed since.
     pub fn ended_at(&self) -> Option<Timestamp> {
         self.ended_at
     }
@@ -153,7 +156,8 @@ impl RecentChecks {
     }
 
     /// Returns the fraction of the region's recent checks that succeeded, or 0 if the region is
-    /// down. `rounds` is the number of intervals for which the monitor has been running.
+    /// down. `elapsed_intervals` is the number of check intervals for which the monitor has been
+    /// running.
     pub fn success_ratio(&self, region_id: RegionId, fail_after: u32, rounds: u32) -> f64 {
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
         let ongoing_failures = window.run.map_or(0, |run| run.failures);
@@ -176,8 +180,8 @@ impl RecentChecks {
         Some((&rate.regions, state, rate.state_since))
     }
 
-    /// Returns the regions that started voting during the active failure rate and have too few
-    /// checks to classify.
+    /// Returns the regions that joined the quorum after the intermittent failures started, and have
+    /// run too few checks to classify.
     pub fn undecided_regions(&self) -> BTreeSet<RegionId> {
         self.rate.as_ref().map(|rate| rate.undecided_regions.clone()).unwrap_or_default()
     }

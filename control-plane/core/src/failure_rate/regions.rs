@@ -5,16 +5,18 @@ use super::{FailureRateRule, RecentChecks};
 use crate::ids::RegionId;
 use std::collections::BTreeSet;
 
-/// A region counts as failing if this many of the recent episodes started there.
+/// A region counts as failing if this many of the monitor's recent groups of failures started
+/// there.
 const MIN_EPISODES_PER_REGION: u32 = 2;
-/// Minimum average run length for failures to be treated as rotating between regions.
+/// Failures are only treated as moving from region to region if each region fails at least this
+/// many checks in a row, on average.
 const MIN_ROTATING_RUN_LENGTH: u32 = 3;
 /// Number of checks after which a new region that isn't failing counts as up.
 const MIN_NEW_REGION_CHECKS: u32 = WINDOW_SIZE / 2;
 
 impl RecentChecks {
-    /// Updates the active rate after regions gain or lose their vote. The rate only ends if no
-    /// affected region remains.
+    /// Updates the elevated failure rate after regions join or leave the quorum. It is only cleared
+    /// if no affected region remains.
     pub(super) fn sync_voters(&mut self, rule: &FailureRateRule) {
         let Some(rate) = &mut self.rate else { return };
         rate.regions.retain(|region_id| rule.voters.contains(region_id));
@@ -63,8 +65,9 @@ impl RecentChecks {
         (failing().map(|(region_id, _)| *region_id).collect(), measured)
     }
 
-    /// Returns every region's window if long failure runs rotate between regions and rarely reach a
-    /// quorum. Such a rate can only be measured across all regions over the same period.
+    /// Returns every region's recent results if regions take turns to fail for long stretches, and
+    /// rarely enough at once to reach the quorum. Such a failure rate can only be measured across
+    /// all regions over the same period.
     fn rotating_failure_windows(&self, quorum: usize) -> Option<Vec<Window>> {
         let windows = Vec::from_iter(self.regions.values().map(|window| window.with_ongoing_run()));
         let sum = |metric: fn(Window) -> u32| windows.iter().copied().map(metric).sum::<u32>();

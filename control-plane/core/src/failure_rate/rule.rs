@@ -6,7 +6,8 @@ use crate::time::TimeDelta;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::time::Duration;
 
-/// Bounds on the gap that separates two episodes, which is otherwise one check interval.
+/// Failures count as separate episodes if they are one check interval apart, clamped to this
+/// minimum and maximum.
 const EPISODE_GAP_BOUNDS_MS: (TimeDelta, TimeDelta) =
     (TimeDelta::from_secs(4), TimeDelta::from_secs(25));
 /// A longer run of failures is always an outage, however high the failure rate.

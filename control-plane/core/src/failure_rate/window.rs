@@ -11,8 +11,8 @@ pub(super) struct Window {
     /// One bit per check, set if the check failed. The least significant bit is the latest check.
     #[serde(rename = "failed")]
     failure_bits: u64,
-    /// Number of checks that belong to the active failure rate or, without one, were recorded since
-    /// the first failure.
+    /// Number of checks since the failure rate became elevated or, if it isn't elevated, since the
+    /// first failure.
     #[serde(rename = "of_rate")]
     pub(super) sample_size: u32,
     /// The ongoing run of failures, which hasn't yet been followed by a success.
@@ -27,7 +27,7 @@ pub(super) struct FailureRun {
     #[serde(rename = "began_at")]
     pub(super) started_at: Timestamp,
     pub(super) failures: u32,
-    /// Whether the run is too long to be explained by a failure rate.
+    /// Whether there are too many consecutive failures for the problem to be intermittent.
     pub(super) is_outage: bool,
     /// Whether a quorum of regions shares the outage, in which case the run isn't evidence of a
     /// failure rate.
@@ -79,7 +79,7 @@ impl Window {
         self.failure_bits.count_ones()
     }
 
-    /// Returns the number of failures in the last `checks` checks.
+    /// Returns the number of failures in the last `count` checks.
     pub(super) fn failures_in_last(self, checks: u32) -> u32 {
         (self.failure_bits & recent_mask(checks)).count_ones()
     }
@@ -94,7 +94,7 @@ impl Window {
     }
 }
 
-/// Returns a bit mask that selects the last `checks` checks.
+/// Returns a bit mask that selects the last `count` checks.
 fn recent_mask(checks: u32) -> u64 {
     !u64::MAX.checked_shl(checks).unwrap_or(0)
 }

@@ -26,7 +26,7 @@ pub struct Carryover {
 }
 
 impl PingHistory {
-    /// Records that the monitor's spec changed from `before` to `after`.
+    /// Records that the monitor's spec changed from `old_spec` to `new_spec`.
     pub fn apply_edit(&mut self, before: &MonitorSpec, after: &MonitorSpec, now: Timestamp) {
         let restarted = Self { watched_since: now, ..Self::default() };
         if !before.enabled || before.kind != after.kind {
@@ -80,8 +80,8 @@ impl PingHistory {
         });
     }
 
-    /// Returns the carryover unless a run has ended since it was created. Older versions don't
-    /// clear it when a run ends.
+    /// Returns the state preserved from before an edit, pause or start ping, unless a job run has
+    /// ended since. Older versions don't clear that state when a run ends.
     pub(super) fn carryover(&self) -> Option<&Carryover> {
         self.carryover
             .as_ref()

@@ -5,7 +5,7 @@ const STORED_EXIT_PREFIX: &str = "ended with exit code ";
 const STORED_EXIT_SUFFIX: &str = ", expected 0";
 const STORED_FAILURE: &str = "reported a failure, expected success";
 
-/// The text of a [`Fault`](super::Fault).
+/// The message and alert summary of a [`JobFault`](super::JobFault).
 pub(super) struct Description {
     pub(super) message: String,
     pub(super) summary: Option<String>,

@@ -2,8 +2,8 @@
 //!
 //! Every change writes a verdict and an event, and may notify users. Failures always apply
 //! immediately, but recoveries draw from a token bucket. When the bucket is empty, a recovery only
-//! applies after [`RECOVERY_DELAY_MS`] without a failure. A flood of pings therefore becomes a
-//! single outage, and the last ping decides the final state.
+//! applies after [`RECOVERY_DELAY`] without a failure. A flood of pings therefore becomes a single
+//! outage, and the last ping decides the final state.
 
 use super::{JobFault, JobStatus};
 use crate::correlation::RegionState;
@@ -40,7 +40,7 @@ pub struct StoredFault {
 }
 
 impl RecoveryLimiter {
-    /// Records that a ping changed the job's fault from `before` to `after`.
+    /// Records that a ping changed the job's fault from `old_fault` to `new_fault`.
     pub(super) fn record_change(
         &mut self,
         before: Option<JobFault>,

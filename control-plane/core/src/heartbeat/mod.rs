@@ -297,8 +297,8 @@ pub fn job_region(revision: i64, status: JobStatus, now: Timestamp) -> MonitorRe
     let assignment = RegionAssignment {
         revision,
         first_slot: 0,
-        // Anchor the first slot at `missing_since`, because no data counts as missing before the
-        // first slot.
+        // Start the schedule at `missing_since`, because results only count as missing once the
+        // first check is due.
         slots: Slots::new(missing_since, TimeDelta::from_secs(1)),
         predecessor_complete_through: Some(now),
         complete_through: Some(now),

@@ -36,10 +36,11 @@ pub struct History {
     pub assignments: Vec<PastAssignment>,
     /// The reports from all regions, sorted by `received_at`.
     pub arrivals: Vec<ReceivedReport>,
-    /// Agents' reporting progress, in addition to the progress carried by this monitor's reports.
+    /// The times up to which each agent had delivered all its results, besides those included in
+    /// this monitor's reports.
     #[serde(rename = "marks")]
     pub watermarks: Vec<AgentWatermark>,
-    /// The periods during which agents were distrusted.
+    /// The periods during which an agent's results were ignored as unreliable.
     #[serde(rename = "discredits")]
     pub distrust_periods: Vec<DistrustPeriod>,
     #[serde(default)]
@@ -141,8 +142,8 @@ pub enum BatchWatermark {
     /// The batch didn't include a watermark.
     #[serde(rename = "unsaid")]
     Absent,
-    /// The watermark has been deleted, but the agent had reported at least up to the batch's own
-    /// slots.
+    /// The batch's watermark has been deleted, but results were complete at least up to the checks
+    /// in the batch.
     #[serde(rename = "forgotten")]
     Pruned,
 }
@@ -157,7 +158,7 @@ pub struct AgentWatermark {
     pub complete_through: Timestamp,
 }
 
-/// A period during which an agent was distrusted.
+/// A period during which an agent's results were ignored as unreliable.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DistrustPeriod {
     pub agent_id: String,
@@ -195,7 +196,8 @@ impl History {
             .map(|revision| revision.created_at)
     }
 
-    /// Returns `true` if the monitor's agent in the given region was distrusted at `now`.
+    /// Returns `true` if the monitor's agent in the given region was considered unreliable at
+    /// `now`.
     pub fn is_region_distrusted(&self, region_id: RegionId, now: Timestamp) -> bool {
         !self.distrust_periods.is_empty()
             && self

@@ -89,8 +89,8 @@ impl<'a> Replay<'a> {
         self.now = now;
         self.ending = None;
 
-        // Drop recovery rows when time advances. They aren't stored, so they only apply at the time
-        // of the recovery.
+        // Drop the temporary state rows of recovered regions when time advances. They aren't
+        // stored, so they only apply at the time of the recovery.
         for region in self.regions.iter_mut().filter(|_| now != previous_time) {
             region.row.take_if(|_| region.region_id.is_none_or(|id| !self.rows.contains_key(&id)));
         }
@@ -179,8 +179,8 @@ impl<'a> Replay<'a> {
         })
     }
 
-    /// Resets the rows of agents that have regained trust, so that their earlier results don't
-    /// count.
+    /// Resets the region states reported by unreliable agents that are trusted again, so that their
+    /// earlier results are ignored.
     fn reset_after_distrust(&mut self, since: Timestamp) {
         let history = self.history;
         let now = self.now;
@@ -321,7 +321,8 @@ impl<'a> Replay<'a> {
 
     fn update_latest_check(&mut self, arrival: &ReceivedReport) {
         let SlotReport::Check(check) = &arrival.report else { return };
-        // Confirmation checks don't advance the slot, because its scheduled check may still arrive.
+        // Only scheduled checks advance the latest slot, because a slot's scheduled check may
+        // arrive after a confirmation check.
         let scheduled_slot = check.confirmation.is_none().then_some(check.slot);
         let current = LatestCheck {
             slot: scheduled_slot.unwrap_or(check.slot - 1),

@@ -5,7 +5,8 @@ use super::Finding;
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// The time and finding of an incident's latest announcement.
+/// When an incident's alert was last released for delivery, and the kind of problem that it
+/// reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Announcement {
     pub at: Timestamp,
@@ -13,8 +14,8 @@ pub struct Announcement {
 }
 
 impl Announcement {
-    /// Creates an announcement for an incident with the `current` finding. It is recorded as an
-    /// outage unless it is low priority.
+    /// Creates an announcement for an incident whose problem is `current_finding`. It is recorded
+    /// as an outage unless it is low priority.
     pub fn new(is_low_priority: bool, current: Finding, at: Timestamp) -> Self {
         let finding =
             if is_low_priority { current.min(Finding::Unconfirmed) } else { Finding::Down };

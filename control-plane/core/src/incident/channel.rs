@@ -12,7 +12,8 @@ pub const CAUSE: &str = "channel_fails";
 /// How long a channel must fail before it is reported, since its receiver may just be restarting.
 pub const FAILURE_GRACE_PERIOD: TimeDelta = TimeDelta::from_mins(5);
 
-/// Returns the condition for a failing channel, given the last `error` from its receiver.
+/// Builds the incident update for a failing notification channel, given the last `error` from its
+/// receiver.
 pub fn failing_condition(name: &str, since: Timestamp, error: &str, now: Timestamp) -> Condition {
     let name = sanitise_line(name);
     let error = sanitise_line(error);
@@ -24,8 +25,8 @@ pub fn failing_condition(name: &str, since: Timestamp, error: &str, now: Timesta
     Failure { details, ..Failure::warning(CAUSE, summary, since, reason) }.into()
 }
 
-/// Returns the condition for a channel that is no longer marked as failing. `accepted_at` is the
-/// time of its latest successful delivery.
+/// Resolves the incident of a notification channel that is no longer marked as failing.
+/// `accepted_at` is the time of its latest successful delivery.
 pub fn cleared_condition(
     open: &OpenIncident,
     name: &str,
@@ -44,7 +45,7 @@ pub fn cleared_condition(
         .resolve_if_recovered(Some(proof))
 }
 
-/// Returns the condition for a failing channel that was deleted, disabled or edited.
+/// Closes the incident of a failing notification channel that was deleted, disabled or edited.
 pub fn unrecovered_condition(name: &str, ending: ClosureReason) -> Condition {
     let summary = format!("the channel {} was {ending} while it failed", sanitise_line(name));
     Resolution::for_warning(summary, "it has accepted no notification since")

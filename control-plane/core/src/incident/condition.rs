@@ -60,7 +60,8 @@ pub enum NotifyPolicy {
     Explicit(Option<Intent>),
 }
 
-/// The update applied to an incident when it resolves or starts settling.
+/// The update applied to an incident when it resolves, or when its resolution is delayed because of
+/// flapping.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Resolution {
     pub summary: String,

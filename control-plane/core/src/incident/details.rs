@@ -14,8 +14,8 @@ pub struct Details {
     /// Ranks failures that have the same verdict and scope. Higher is worse.
     #[serde(skip_serializing_if = "is_default")]
     pub stage: i64,
-    /// Number of times that the incident got worse again: the outage regained its quorum, or a
-    /// failure rate started or became a full outage.
+    /// Number of times that the incident got worse again: a quorum of regions failed again, or
+    /// intermittent failures started or became a full outage.
     #[serde(skip_serializing_if = "is_default")]
     pub relapses: u32,
     /// Channels that aren't notified of an SLO incident, because they already know about the

@@ -10,8 +10,8 @@ pub const CAUSE: &str = "disk_full_soon";
 /// Extra headroom required to resolve the incident, so that it doesn't flap.
 const HYSTERESIS_DAYS: i64 = 7;
 
-/// Returns the disk's condition, given the `free_bytes` measured at `now`. `days_until_full` is
-/// `None` if the disk isn't expected to fill up.
+/// Decides whether to open or resolve the low disk space incident, given the `free_bytes` measured
+/// at `now`. `days_until_full` is `None` if the disk isn't expected to fill up.
 pub fn condition(
     open: Option<&OpenIncident>,
     days_until_full: Option<i64>,

@@ -43,8 +43,8 @@ impl OpenIncident {
     }
 }
 
-/// Returns a condition that closes the incident for a reason other than a successful check, if such
-/// a reason applies.
+/// Closes the incident if it has ended for a reason other than a successful check, such as a policy
+/// change.
 pub(super) fn unrecovered_condition(input: &Input, open: &OpenIncident) -> Option<Condition> {
     let Input { name, labels, evaluation, .. } = input;
     let ending = find_ending(input, open).filter(|_| evaluation.verdict != Verdict::Down)?;
@@ -99,7 +99,7 @@ fn find_ending(input: &Input, open: &OpenIncident) -> Option<ClosureReason> {
     }
 }
 
-/// Returns the condition that resolves an incident after its monitor has recovered.
+/// Builds the update that resolves an incident after its monitor has recovered.
 pub(super) fn recovered_condition(
     input: &Input,
     open: &OpenIncident,
@@ -148,7 +148,8 @@ pub(super) fn recovered_condition(
 pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
     let Some(open) = &input.open_incident else { return now };
 
-    // For a flapping incident, the recovery happened at the start of the settling period.
+    // A flapping monitor must stay up for a while before its incident resolves, so it recovered at
+    // the start of that wait.
     let settle_start = input.settle_until.map(|until| until - input.flap.settle);
     let has_complete_data = open.failed_regions_without_data(&input.evaluation).is_empty();
     let is_local =

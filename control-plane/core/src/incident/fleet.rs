@@ -26,7 +26,7 @@ pub fn is_offline_cause(cause: Option<&str>) -> bool {
     matches!(cause, Some(AGENT_OFFLINE | QUARANTINED))
 }
 
-/// Returns the condition for a region whose agents are all offline.
+/// Builds the incident update for a region whose agents are all offline.
 pub fn region_offline(
     name: &str,
     region: &OfflineRegion,
@@ -54,7 +54,7 @@ pub fn region_offline(
     failure.into()
 }
 
-/// Returns the escalated condition for a region that has been offline for five minutes.
+/// Escalates the incident of a region that has been offline for five minutes.
 pub fn region_still_offline(name: &str, open: &OpenIncident, now: Timestamp) -> Condition {
     let summary = format!(
         "region {name} has had no agent online for {}",
@@ -75,8 +75,8 @@ pub fn region_still_offline(name: &str, open: &OpenIncident, now: Timestamp) -> 
     .into()
 }
 
-/// Returns the condition for an agent that has been offline for five minutes while others in its
-/// region are online.
+/// Builds the incident update for an agent that has been offline for five minutes while others in
+/// its region are online.
 pub fn agent_offline(
     name: &str,
     region: &str,
@@ -91,7 +91,7 @@ pub fn agent_offline(
     offline_failure(summary, region, last_heartbeat_at).into()
 }
 
-/// Returns the condition for an agent that the control plane has quarantined.
+/// Builds the incident update for an agent that the control plane has quarantined.
 pub fn agent_quarantined(name: &str, region: &str, now: Timestamp) -> Condition {
     let summary = format!(
         "agent {name} of region {region} is quarantined, and its results are refused. Usually two \
@@ -102,7 +102,7 @@ pub fn agent_quarantined(name: &str, region: &str, now: Timestamp) -> Condition 
     Failure { regions, ..Failure::warning(QUARANTINED, summary, now, reason) }.into()
 }
 
-/// Returns the condition for an offline agent that has since reconnected or been removed.
+/// Resolves the incident of an offline agent that has since reconnected or been removed.
 pub fn resolve_offline_agent(
     fleet: &Input,
     (id, name): (&str, &str),
@@ -124,8 +124,7 @@ pub fn resolve_offline_agent(
     ))
 }
 
-/// Returns the condition for an offline region that has since reconnected or lost all of its
-/// agents.
+/// Resolves the incident of an offline region that has since reconnected or lost all of its agents.
 pub fn resolve_offline_region(
     fleet: &Input,
     (id, name): (RegionId, &str),

@@ -21,8 +21,8 @@ pub enum DetectionDelay {
     /// The agents couldn't reach the control plane.
     #[serde(rename = "connection")]
     AgentsDisconnected,
-    /// The recovery arrived before enough failures had been counted, for example because an edit
-    /// reset the streaks.
+    /// The target recovered before enough consecutive failures had arrived, for example because an
+    /// edit reset the failure count.
     #[serde(rename = "overtaken")]
     RecoveredFirst,
 }

@@ -31,7 +31,8 @@ pub struct Change {
     pub intent: Option<Intent>,
     /// Human-readable explanations of the decision.
     pub reasons: Vec<String>,
-    // These fields are private so that other modules can't resolve an incident without an `End`.
+    // These fields are private so that other modules can't resolve an incident without a
+    // `ResolutionOutcome`.
     kind: EventKind,
     details: Details,
 }
@@ -45,10 +46,11 @@ impl Change {
         &self.details
     }
 
-    /// Returns `true` if the incident must settle before resolving, once this change is applied.
-    ///
-    /// An outage resets the flag, so that earlier flapping below the quorum doesn't delay its
+    /// Returns `true` if the incident is marked as flapping after this change, which delays its
     /// resolution.
+    ///
+    /// A new outage clears the flag, so that earlier flapping in fewer regions than the quorum
+    /// doesn't delay the outage's resolution.
     pub fn is_flapping_after(&self, was_flapping: bool) -> bool {
         self.kind == EventKind::Delayed || (was_flapping && !self.opens_outage())
     }
@@ -176,11 +178,10 @@ fn resolution_change(kind: EventKind, open: &OpenIncident, resolution: Resolutio
     }
 }
 
-/// Builds the intent for a resolution. Every resolution needs an intent, because a channel may have
-/// an alert to clear.
+/// Schedules the notification for a resolved incident. This is always needed, because a channel may
+/// have an alert to clear.
 fn resolution_intent(open: &OpenIncident, end: ResolutionOutcome, now: Timestamp) -> Intent {
-    // A failure that only distrusted agents observed is withdrawn, along with its pending
-    // announcement.
+    // If only unreliable agents observed the failure, cancel its pending outage notification.
     let is_withdrawn = end == ResolutionOutcome::Unrecovered(ClosureReason::Distrusted);
     let is_outage = open.is_announced() || (open.phase != OutagePhase::None && !is_withdrawn);
     Intent { kind: NoticeKind::Resolved, due_at: now, is_low_priority: !is_outage }

@@ -157,8 +157,8 @@ pub struct Input {
     #[serde(default)]
     #[serde(rename = "hold_until")]
     pub settle_until: Option<Timestamp>,
-    /// The user who asked to skip the settling period. This only has an effect if the monitor has
-    /// recovered.
+    /// The user who asked to resolve a flapping incident without waiting. This only has an effect
+    /// if the monitor has recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "wait_ended_by")]
     pub settle_skipped_by: Option<String>,
@@ -168,7 +168,7 @@ pub struct Input {
     /// When the incident's outage ended, if it had an outage that has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovered_at: Option<Timestamp>,
-    /// The monitor's [`recovery_window_ms`]. Absent from evidence stored by older versions.
+    /// The monitor's [`recovery_window`]. Absent from evidence stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "recheck_ms")]
     pub recovery_window: Option<TimeDelta>,
@@ -226,7 +226,7 @@ pub struct Plan {
     pub transitions: Vec<flap::Transition>,
 }
 
-/// A request to decide, at `due_at`, whether to send a notification.
+/// A pending notification. Whether to send it is decided at `due_at`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Intent {
     pub kind: NoticeKind,

@@ -6,7 +6,8 @@ use crate::correlation::FAILURE_RATE;
 use crate::recovery::{ClosureReason, EndKind, FailedRegion, StoredResolution};
 use crate::subject::SubjectKind;
 
-// Released wording. Don't update these patterns when you reword a summary.
+// These patterns match summaries stored by released versions. Don't update them when you reword a
+// summary.
 const UP_AGAIN: &str = " is up again after ";
 const UNSEEN: &str = " is no longer seen failing after ";
 const FOUND_LATE: &str = "This comes late";

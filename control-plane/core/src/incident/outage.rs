@@ -16,12 +16,13 @@ const RESULT_DELIVERY: TimeDelta = TimeDelta::from_secs(2);
 /// problem, and isn't expected to recover with the others.
 const UNRELATED_FAILURE_AGE: TimeDelta = TimeDelta::from_mins(10);
 
-/// Distinguishes a subject's concurrent incidents. Each track has at most one open incident.
+/// A category of incident. A monitor can have one open incident in each category at the same time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Track {
     /// Warnings that the certificate expires soon, which don't affect the verdict.
     Certificate,
-    /// Incidents that follow the verdict. Subjects other than monitors only use this track.
+    /// Incidents that open and resolve as the verdict changes. All incidents that aren't about a
+    /// monitor are in this category.
     Verdict,
     /// An outage that started during a warning. The warning isn't updated until the outage ends.
     Outage,
@@ -35,10 +36,11 @@ words!(
 );
 
 impl OpenIncident {
-    /// Returns `true` if a quorum of regions was down, or might have been but for regions without
-    /// data.
+    /// Returns `true` if a quorum of regions was down, or could have been if the regions without
+    /// data were failing too.
     ///
-    /// An outage that turned out to be a failure rate only counts if users were notified of it.
+    /// An outage that turned out to be intermittent failures only counts if users were notified of
+    /// it.
     pub fn is_outage(&self) -> bool {
         (self.max_down_scope.is_some() && (self.is_announced() || !self.is_failure_rate()))
             || Finding::from_stored(self.verdict, self.scope).is_outage()
@@ -73,8 +75,8 @@ pub(super) fn has_ended(input: &Input, open: &OpenIncident, now: Timestamp) -> b
         return false;
     }
     if evaluation.is_failure_rate() {
-        // Don't report a recovery during a failure rate, unless an open warning can take over from
-        // the outage.
+        // Don't resolve the outage while checks still fail intermittently, unless an open warning
+        // incident continues to report them.
         return open.has_open_warning;
     }
 

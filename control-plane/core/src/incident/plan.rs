@@ -1,4 +1,4 @@
-//! Determines a monitor's condition, including whether it is flapping.
+//! Decides whether a monitor's incident opens, changes or resolves, taking flapping into account.
 
 use super::ending::{self, recovered_at, recovery_before_opening};
 use super::failure::{initial_failure, reaches_quorum, updated_failure};
@@ -63,7 +63,8 @@ fn belongs_to_previous_incident(input: &Input, now: Timestamp) -> bool {
     last_failure.zip(ended_at).is_some_and(|(failed_at, ended_at)| failed_at < ended_at)
 }
 
-/// Returns the condition of a monitor with an open incident, and the end of any settling period.
+/// Evaluates a monitor that has an open incident. If the monitor is flapping, also returns the
+/// earliest time at which the incident may resolve.
 fn monitor_condition(
     input: &Input,
     open: &OpenIncident,
@@ -77,7 +78,8 @@ fn monitor_condition(
 
     let previous = Finding::from_stored(open.verdict, open.scope);
     let failing = |finding| (updated_failure(input, open, finding, now).into(), None);
-    // Missing data restarts the settling period, because the target isn't known to be healthy.
+    // Missing data restarts a flapping monitor's wait to resolve, because the target isn't known to
+    // be healthy.
     let unchanged = (Condition::Unchanged, None);
     if evaluation.verdict == Verdict::Unknown {
         return finding.filter(|finding| *finding > previous).map_or(unchanged, failing);
@@ -98,8 +100,8 @@ fn monitor_condition(
     }
 }
 
-/// Returns the condition of a monitor that has recovered. A flapping monitor must settle before its
-/// incident resolves.
+/// Resolves the incident of a monitor that has recovered. A flapping monitor must first stay up for
+/// `flap.settle`.
 fn resolve_or_settle(
     input: &Input,
     open: &OpenIncident,
@@ -116,8 +118,8 @@ fn resolve_or_settle(
         None => {
             let next = flap::Transition { at: now, is_outage: open.is_alerting() };
             let is_flapping = input.flap.is_flapping(&input.transitions, next)
-                // Once an incident has flapped it must always settle, however slowly it flaps
-                // afterwards.
+                // Once an incident has flapped, every later recovery must also wait, even if the
+                // flapping has slowed down.
                 || (open.is_flapping && input.flap.changes > 0);
             is_flapping.then_some(settle_deadline)
         }
@@ -184,7 +186,7 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
             .collect(),
         (Some(open), EventKind::Resolved) if open.is_alerting() => append(true),
         (Some(open), EventKind::Resolved) if !open.is_outage() => append(false),
-        // Nobody was notified of this outage, so its transitions are counted as warnings.
+        // Nobody was notified of this outage, so flap detection treats it as a warning.
         (Some(open), EventKind::Resolved) => flap::append_transition(
             &flap::mark_unnotified(&input.transitions, open.opened_at),
             flap::Transition { at: now, is_outage: false },
@@ -192,13 +194,13 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
         (Some(open), _) if open.is_announced() && reaches_quorum(open, &input.evaluation) => {
             append(true)
         }
-        // A warning that opens as an outage resolves continues the same failure, so it isn't a
-        // transition.
+        // A warning that opens as an outage resolves continues the same failure, so it doesn't
+        // count towards flapping.
         (None, _) if change.verdict == Verdict::Up && just_transitioned => {
             input.transitions.clone()
         }
-        // Reaching the quorum is a transition even if the incident was already open. Another
-        // low-priority notification for an open incident is not.
+        // Reaching the quorum counts towards flapping even if the incident was already open.
+        // Another low-priority notification for an open incident doesn't.
         (open, _) => match change.intent.filter(|intent| intent.kind == NoticeKind::Opened) {
             Some(opening) if !opening.is_low_priority || open.is_none() => {
                 append(!opening.is_low_priority)

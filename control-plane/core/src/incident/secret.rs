@@ -24,8 +24,8 @@ pub struct StaleSecret {
     pub error: String,
 }
 
-/// Returns a secret manager's condition, given when it last returned a value (`refreshed_at`) and
-/// the refresh interval.
+/// Decides whether to open, update or resolve a secret manager's incident, given when it last
+/// returned a value (`refreshed_at`) and the refresh interval.
 pub fn condition(
     (manager, refreshed_at): (SecretManagerKind, Option<Timestamp>),
     stale: &[StaleSecret],

@@ -163,8 +163,8 @@ pub(super) fn delay_suffix(delay: Option<DetectionDelay>) -> String {
     delay.map(|delay| format!(". {}", delay.description())).unwrap_or_default()
 }
 
-/// Builds the parts of a recovery summary. `without_data` lists the regions that failed and now
-/// have no data, and `suffix` is appended after the description of the failure.
+/// Builds the parts of a recovery summary. `regions_without_data` lists the regions that failed and
+/// now have no data, and `suffix` is appended after the description of the failure.
 pub(super) fn recovery_text(
     open: &OpenIncident,
     without_data: &[&RegionView],
@@ -194,8 +194,8 @@ pub(super) fn checks_resumed_summary(name: &str, duration: TimeDelta) -> String 
     format!("{name} is checked again after {}, and is up", format_elapsed(duration))
 }
 
-/// Returns the summary and reason for an incident that evaluation closes while the failure may be
-/// ongoing.
+/// Returns the summary and reason for an incident that is closed although the target may still be
+/// failing, for example after a policy change.
 pub(super) fn unrecovered_summary(
     name: &str,
     open: &OpenIncident,

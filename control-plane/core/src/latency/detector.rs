@@ -45,7 +45,7 @@ impl Detector {
     }
 
     /// Returns the number of checks after which the detector needs updating even if none is slow,
-    /// because an early band may be too wide or a slowdown may end.
+    /// because a baseline from few samples may be too lenient, or a slowdown may end.
     pub(super) fn checks_until_update(&self, config: &DetectorConfig) -> Option<usize> {
         match self.window.len() {
             _ if self.slow_since.is_some() => Some(1),
@@ -153,8 +153,8 @@ impl Detector {
         adopted
     }
 
-    /// If the slowdown's phase no longer accounts for the latest slow checks, returns the index of
-    /// the first such check.
+    /// If the latest checks are slow in a different request phase (such as DNS or TLS) from the
+    /// current slowdown, returns the index of the first such check.
     fn find_phase_change(&self, config: &DetectorConfig) -> Option<usize> {
         let first = self.slow.len().checked_sub(config.slow_checks)?;
         let band = self.band()?;

@@ -3,7 +3,7 @@
 use crate::time::{Micros, TimeDelta};
 use hyperverge_protocol::monitor::Kind;
 
-/// Number of checks required to compute the initial band.
+/// Number of checks required to compute the first response time baseline.
 pub const MIN_SAMPLES: usize = 20;
 
 const MINUTE: TimeDelta = TimeDelta::from_mins(1);
@@ -15,13 +15,13 @@ pub(super) const MAX_SLOWDOWN_DURATION: TimeDelta = TimeDelta::from_hours(24);
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct DetectorConfig {
     pub interval: TimeDelta,
-    /// Number of samples used to compute the band.
+    /// Number of samples used to compute the baseline.
     pub window_size: usize,
     /// Minimum time between samples once the window is full, so that the baseline doesn't track a
     /// gradual increase.
     pub sample_spacing: TimeDelta,
-    /// The band's upper limit is at least this multiple of the median, and at least `margin_us`
-    /// above the median.
+    /// A check is only slow if it exceeds this multiple of the median response time, and also
+    /// exceeds the median by `margin`.
     pub ratio: f64,
     pub margin: Micros,
     /// Number of consecutive slow checks that start a slowdown.

@@ -50,7 +50,7 @@ impl Sample {
     }
 }
 
-/// The timing of a scheduled check with a conclusive result.
+/// The timing of a scheduled check that either passed or failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
     /// When the check was due.

@@ -27,7 +27,8 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Splits a suppression's active `times` within `range` wherever its monitor names changed.
+    /// Splits the `times` within `range` at which a silence or maintenance window was active,
+    /// wherever its list of monitor names changed.
     pub fn from_suppression(
         current: &Matchers,
         changes: &NameChanges,
@@ -43,8 +44,8 @@ impl Coverage {
     }
 }
 
-/// Returns the sorted, non-overlapping periods during which a monitor was covered. `identities`
-/// must be in chronological order.
+/// Returns the sorted, non-overlapping periods during which a monitor was silenced or in
+/// maintenance. `identities` must be in chronological order.
 pub fn covered_periods(
     coverage: &[Coverage],
     identities: &[MonitorIdentity],
@@ -60,8 +61,8 @@ pub fn covered_periods(
     merge_ranges(times)
 }
 
-/// Pairs each identity with the period in which it applied. The first identity also covers all
-/// earlier times.
+/// Pairs each version of a monitor's name and labels with the period in which it applied. The first
+/// version also covers all earlier times.
 pub fn identity_periods(
     identities: &[MonitorIdentity],
 ) -> impl Iterator<Item = (Range<Timestamp>, &MonitorIdentity)> {

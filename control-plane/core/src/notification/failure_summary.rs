@@ -21,7 +21,8 @@ pub(super) fn summarise(failure: &FailureDetails, max_chars: usize) -> Option<St
     }
 }
 
-/// Words a value so that it can follow the monitor's name.
+/// Describes an observed value as a phrase that can follow the monitor's name, such as
+/// `answers 500`.
 fn present_tense(observed: &Observed) -> String {
     match observed {
         Observed::HttpStatus(status) => format!("answers {status}"),

@@ -30,8 +30,8 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
     format!("[{reminder_prefix}{}] {end}{topic}", status_tag(notice))
 }
 
-/// Returns the notice that describes the failure. For a resolution this is the opening notice,
-/// because the regions are healthy by then.
+/// Returns the notification that describes the failure. For a resolved incident this is its first
+/// notification, because the regions are healthy by now.
 pub(super) fn failure_notice<'a>(notice: &'a Notice, opening: Option<&'a Notice>) -> &'a Notice {
     let has_same_subject = |opening: &&Notice| opening.subject.id == notice.subject.id;
     let is_ungrouped_resolution = notice.kind == NoticeKind::Resolved && notice.group.is_none();

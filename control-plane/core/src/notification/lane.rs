@@ -1,13 +1,13 @@
 //! Orders the notifications that one recipient receives about one incident.
 //!
-//! A *lane* is the queue of deliveries for one incident, channel and recipient:
+//! Each incident, channel and recipient has its own delivery queue, called a *lane*:
 //!
-//! - The oldest pending delivery is sent first, so that a resolution never arrives before its
-//!   opening.
-//! - If the incident has resolved and no earlier delivery can have arrived, the resolution reports
-//!   the whole incident. The earlier deliveries are *superseded*, which counts as delivered.
+//! - The oldest pending delivery is sent first, so that a recovery never arrives before its alert.
+//! - If the incident has resolved and no earlier delivery can have arrived, the recovery
+//!   notification reports the whole incident. The earlier deliveries are *superseded*, which counts
+//!   as delivered.
 //! - A delivery that may have arrived is never superseded, because the recipient could then miss
-//!   its resolution.
+//!   the recovery.
 //! - Dead letters don't block later deliveries. Resent dead letters keep their relative order, and
 //!   never reopen a resolved alert.
 
@@ -98,11 +98,12 @@ pub struct LanePlan {
     pub supersede: Vec<DeliveryId>,
     /// The delivery to send.
     pub send: Option<DeliveryId>,
-    /// Whether the delivery is a resolution that must also report the opening, which never arrived.
+    /// Whether the delivery is a recovery notification that must also report the incident's start,
+    /// because the initial alert never arrived.
     pub opening_included: bool,
 }
 
-/// Chooses which delivery in a lane to send now. `rows` may be in any order.
+/// Chooses which of one recipient's queued deliveries to send now. `rows` may be in any order.
 pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
     let mut queued: Vec<&LaneRow> = rows.iter().filter(|row| row.is_queued()).collect();
     queued.sort_by_key(|row| row.event_number);
@@ -130,11 +131,11 @@ pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
     }
 }
 
-/// Returns `true` if `next` is a resolution and the recipient has received no opening. This is only
-/// decided before the first attempt, so that retries have the same content.
+/// Returns `true` if `next` is a recovery notification and the recipient never received the initial
+/// alert. This is only decided before the first attempt, so that retries have the same content.
 fn should_include_opening(next: &LaneRow, rows: &[LaneRow], superseded: &[DeliveryId]) -> bool {
-    // Treat reminders as openings, because after many reminders the real opening is no longer among
-    // the loaded rows.
+    // Treat a reminder like the initial alert, because after many reminders that alert is no longer
+    // among the loaded rows.
     let mut openings =
         rows.iter().filter(|row| matches!(row.kind, NoticeKind::Opened | NoticeKind::Reminder));
     next.kind == NoticeKind::Resolved

@@ -45,8 +45,8 @@ impl Message {
     }
 }
 
-/// The message mentions the settling period if the incident resolved at least this long after the
-/// target recovered.
+/// If an incident resolved at least this long after its target recovered, the message mentions the
+/// delay.
 const MIN_REPORTED_SETTLE: TimeDelta = TimeDelta::from_mins(1);
 
 /// The state of an incident at the time when a message is sent.

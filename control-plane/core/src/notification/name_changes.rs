@@ -22,7 +22,7 @@ struct NameChange {
 }
 
 impl NameChanges {
-    /// Records that the list changed from `before` to `after` at time `at`.
+    /// Records that the list changed from `old_names` to `new_names` at time `at`.
     pub fn record(&mut self, before: &[String], after: &[String], at: Timestamp) {
         let difference = |names: &[String], others: &[String]| -> Vec<String> {
             names.iter().filter(|name| !others.contains(name)).cloned().collect()

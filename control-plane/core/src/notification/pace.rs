@@ -1,7 +1,7 @@
 //! Combines bursts of notifications into digests.
 //!
-//! The first [`MAX_IMMEDIATE_MESSAGES`] messages in [`RATE_WINDOW_MS`] are sent immediately.
-//! Further notifications are buffered for [`DIGEST_DELAY_MS`] and sent as one message.
+//! The first [`MAX_IMMEDIATE_MESSAGES`] messages in [`RATE_WINDOW`] are sent immediately. Further
+//! notifications are buffered for [`DIGEST_DELAY`] and sent as one message.
 
 use super::{Notice, NoticeDigest, NoticeKind};
 use crate::ids::IncidentId;
@@ -18,7 +18,7 @@ pub const RATE_WINDOW: TimeDelta = TimeDelta::from_mins(5);
 /// How long notifications are buffered before their digest is sent.
 pub const DIGEST_DELAY: TimeDelta = TimeDelta::from_mins(1);
 
-/// The messages sent to one recipient of a channel within [`RATE_WINDOW_MS`].
+/// The messages sent to one recipient of a channel within [`RATE_WINDOW`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RecentMessages {
     pub messages: usize,

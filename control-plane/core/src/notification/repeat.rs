@@ -92,8 +92,8 @@ fn default_until() -> Timestamp {
 }
 
 impl Recurrence {
-    /// Validates the schedule for a window whose first occurrence is `first`, and returns all
-    /// errors.
+    /// Validates the schedule of a maintenance window that starts with `first_occurrence`, and
+    /// returns all errors.
     pub fn validate(&self, first: &Range<Timestamp>) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         if find_time_zone(&self.time_zone).is_none() {
@@ -120,7 +120,7 @@ impl Recurrence {
     }
 
     /// Returns the occurrences that overlap `range`, in order and without clipping them. Their
-    /// local start and end times are taken from `first`.
+    /// local start and end times are taken from `first_occurrence`.
     pub fn occurrences(
         &self,
         first: &Range<Timestamp>,

@@ -75,8 +75,8 @@ pub struct Suppression {
     /// The silence's comment, or the maintenance window's name.
     pub text: String,
     pub matchers: Matchers,
-    /// An incident to suppress regardless of `matchers` or its subject, together with any group
-    /// that it leads.
+    /// An incident to suppress regardless of `matchers`. If it is the primary incident of a group,
+    /// the whole group is suppressed.
     pub incident_id: Option<IncidentId>,
     pub starts_at: Timestamp,
     /// When the suppression ends (exclusive).
@@ -167,7 +167,7 @@ pub fn matching_suppression(
 }
 
 /// Like `matching_suppression`, but also considers suppressions that target a specific incident.
-/// `ids` contains the IDs of the incident and its group's lead.
+/// `ids` contains the IDs of the incident and of its group's primary incident.
 pub fn incident_suppression(
     suppressions: &[Suppression],
     incident: &IncidentAttributes,

@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 pub const CAUSE: &str = "budget_burn";
 const REASON: &str = "burn rates count the time that was bad by the quorum";
 
-/// Returns an SLO's condition. `exempt_channels` have already been notified of all of its downtime
-/// as outages.
+/// Decides whether to open, update or resolve an SLO's incident. `exempt_channels` have already
+/// been notified of all of its downtime as outages.
 pub fn condition(
     (spec, budget): (&ObjectiveSpec, &Budget),
     (history, exempt_channels): (&ObjectiveHistory, &BTreeSet<ChannelId>),
@@ -75,7 +75,7 @@ pub fn condition(
     ))
 }
 
-/// Returns the condition for an SLO that has been deleted.
+/// Closes the incident of an SLO that has been deleted.
 pub fn deleted_condition(name: &str, open: Option<&OpenIncident>) -> Condition {
     build_resolution(name, open, "was deleted").resolve_without_recovery(ClosureReason::Deleted)
 }

@@ -1,6 +1,6 @@
 //! Finds the periods in which a monitor was slow, using its policy's thresholds and quorum.
 //!
-//! In this module's timelines, `Down` marks a streak of slow checks and `Degraded` marks isolated
+//! In this module's timelines, `Down` marks consecutive slow checks and `Degraded` marks isolated
 //! slow checks.
 
 use crate::correlation::Thresholds;
@@ -11,12 +11,13 @@ use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use std::cmp::Reverse;
 use std::ops::Range;
 
-/// Maximum distance beyond either end of a day over which a streak is followed.
+/// How far before and after a day to look for consecutive slow checks that cross midnight.
 const MAX_MARGIN: TimeDelta = TimeDelta::from_days(7);
-/// Length of the blocks within which regions are ranked by their isolated slow checks.
+/// Regions are ranked by their time spent in isolated slow checks, separately for each period of
+/// this length.
 const BLOCK: TimeDelta = TimeDelta::from_hours(6);
-/// A streak of at least this many slow checks isn't treated as isolated, and only counts while a
-/// quorum of regions is slow.
+/// This many consecutive slow checks are a sustained slowdown, which only counts against the SLO
+/// while a quorum of regions is slow.
 const MIN_SUSTAINED_CHECKS: i64 = 8;
 
 /// The policy settings that a monitor had from a given time onwards.
@@ -39,8 +40,8 @@ impl SlowPolicy {
         }
     }
 
-    /// Returns how many slow checks make a streak. This is at least two, even if a single failure
-    /// takes the monitor down.
+    /// Returns how many consecutive slow checks mark a region as slow. This is at least two, even
+    /// if a single failure takes the monitor down.
     fn min_streak_len(&self) -> usize {
         self.thresholds.fail_after.max(2) as usize
     }
@@ -70,7 +71,7 @@ impl SlowRule {
     /// Builds one region's timeline, in which a slow period lasts from a slow check until the next
     /// fast check.
     ///
-    /// Failed checks neither extend nor end a streak, because the verdict history already accounts
+    /// Failed checks count as neither slow nor fast, because the verdict history already accounts
     /// for them.
     pub fn region_timeline(&self, checks: &[Timing], now: Timestamp) -> Timeline {
         let is_fresh = |check: &Timing, at: Timestamp| {
@@ -121,10 +122,10 @@ impl SlowRule {
         })
     }
 
-    /// Returns the periods of isolated slow checks that count in `block`.
+    /// Returns the periods within `block` in which isolated slow checks count against the SLO.
     ///
-    /// These rarely overlap across a quorum of regions. Instead, the regions are ranked slowest
-    /// first, and the region that completes the quorum is used.
+    /// Such checks rarely coincide in a quorum of regions. Instead, for a quorum of `n`, the checks
+    /// of the `n`th slowest region are used.
     fn isolated_slow_periods(
         &self,
         regions: &[Timeline],
@@ -154,7 +155,7 @@ impl SlowRule {
             .collect()
     }
 
-    /// Returns the periods in which a quorum of the regions with data had a streak of slow checks.
+    /// Returns the periods in which a quorum of the regions with data had consecutive slow checks.
     fn quorum_streaks(&self, mut regions: Vec<Timeline>) -> Timeline {
         // Add a dummy timeline that changes whenever the policy does, so that a new policy applies
         // even if no region changes state.

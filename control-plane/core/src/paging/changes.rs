@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct PagingChanges {
     /// The plan that produced these changes.
     pub plan: Plan,
-    /// New groups, keyed by lead incident ID. If the incident previously led a matching group, that
-    /// group is reopened.
+    /// New groups, keyed by the ID of their primary incident. If that incident previously started a
+    /// matching group, the old group is reopened.
     pub new_groups: BTreeMap<IncidentId, StoredGroup>,
     /// Incidents to remove from their current group, possibly to join another.
     pub removed_from_group: Vec<IncidentId>,
@@ -64,17 +64,17 @@ impl TimelineNote {
     }
 }
 
-/// A notification intent that has been fully processed.
+/// A pending notification that has been fully processed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SettledIntent {
     pub incident_id: IncidentId,
     pub event_number: i64,
-    /// Human-readable explanation of how the intent was settled.
+    /// Human-readable explanation of what happened to the notification.
     pub outcome: String,
     pub settlement: Settlement,
 }
 
-/// The outcome of processing a notification intent.
+/// The outcome of processing a pending notification.
 #[derive(
     Debug,
     Clone,
@@ -92,13 +92,13 @@ pub enum Settlement {
     Sent,
     /// There was no channel to notify.
     Nobody,
-    /// The intent is covered by a notification for the incident's group.
+    /// The notification is replaced by a notification for the incident's group.
     Joined,
-    /// The intent was merged into another notification.
+    /// The notification was merged into another notification.
     Folded,
 }
 
-/// A notification intent that is postponed until `due_at`.
+/// A pending notification that is postponed until `due_at`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PostponedIntent {
     pub incident_id: IncidentId,
@@ -114,7 +114,7 @@ pub struct SuppressedNotice {
     pub incident_id: IncidentId,
     pub kind: NoticeKind,
     pub explanation: String,
-    /// The reason for the delay and the number of delayed intents, or `None` if the notification is
-    /// dropped.
+    /// The reason for the delay and the number of delayed notifications, or `None` if the
+    /// notification is dropped.
     pub deferral: Option<(SuppressionReason, u64)>,
 }

@@ -74,7 +74,7 @@ pub struct GroupEvidence {
     members: Vec<usize>,
     /// The indices in `members`, as a set.
     member_set: BTreeSet<usize>,
-    /// The lead and the minimum set of members needed to form the group.
+    /// The primary incident, plus the fewest other incidents needed to form the group.
     required_members: BTreeSet<usize>,
 }
 
@@ -288,13 +288,15 @@ impl Plan {
     /// Returns `true` if this plan contains every decision in `subset`, which comes from another
     /// plan.
     ///
-    /// If the other plan's input was `truncated`, groups are compared only by their leads.
+    /// If the other plan's input was `truncated`, groups are compared only by their primary
+    /// incidents.
     pub fn includes(&self, subset: &Self, truncated: bool) -> bool {
         fn is_subset<T: PartialEq>(subset: &[T], superset: &[T]) -> bool {
             subset.iter().all(|item| superset.contains(item))
         }
 
-        // Treat the suppressed dependants listed in each new group as joins too.
+        // Incidents that are suppressed because they depend on a new group's member also count as
+        // joining that group.
         let suppressed_joins = self.new_groups.iter().flat_map(PlannedGroup::suppressed_joins);
         let joins: Vec<GroupJoin> = self.joins.iter().cloned().chain(suppressed_joins).collect();
         let contains_group = |expected: &PlannedGroup| {
@@ -349,13 +351,13 @@ impl SuppressedIntents {
 }
 
 impl PlannedGroup {
-    /// Returns the IDs of all members, including the lead.
+    /// Returns the IDs of all member incidents, including the primary incident.
     pub fn member_ids(&self) -> impl Iterator<Item = IncidentId> {
         self.members.iter().copied().chain([self.lead])
     }
 
-    /// Returns a join for each suppressed dependant, which is listed in the group without being
-    /// announced.
+    /// Returns a `GroupJoin` for each incident that depends on a member. These incidents are listed
+    /// in the group without being announced.
     pub fn suppressed_joins(&self) -> impl Iterator<Item = GroupJoin> {
         self.suppressed.iter().map(|suppressed| GroupJoin {
             incident_id: *suppressed,
@@ -369,7 +371,8 @@ impl PlannedGroup {
 impl SuppressionReason {
     /// Infers the reason from the explanation text, for legacy evidence that has no reason field.
     pub(super) fn from_legacy_text(text: &str) -> Self {
-        // Released wording. Don't update these patterns when you reword a reason.
+        // These patterns match text stored by released versions. Don't update them when you reword
+        // a reason.
         match text {
             _ if text.starts_with("held by the silence") => Self::Silence,
             _ if text.starts_with("held by the maintenance") => Self::Maintenance,

@@ -1,4 +1,5 @@
-//! Turns a plan into changes: announcements, groups, events and intents.
+//! Turns a notification plan into database changes: announcements, groups, timeline events and
+//! updates to pending notifications.
 
 use super::changes::{
     PagingChanges, PostponedIntent, SettledIntent, Settlement, SuppressedNotice, TimelineNote,
@@ -19,7 +20,8 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone)]
 pub struct DecisionContext<'a> {
     pub recipients: &'a RecipientResolver,
-    /// IDs of earlier groups, keyed by lead incident ID and whether the group was low-priority.
+    /// IDs of earlier groups, keyed by the ID of their primary incident and whether the group was
+    /// low-priority.
     pub previous_groups: BTreeMap<(IncidentId, bool), GroupId>,
     /// Whether to attach evidence to events. The simulator doesn't need evidence.
     pub include_evidence: bool,
@@ -71,7 +73,8 @@ pub(super) struct ChangesBuilder<'a> {
     pub(super) now: Timestamp,
     /// Open groups by ID, including the groups that the plan creates.
     pub(super) groups: BTreeMap<GroupId, StoredGroup>,
-    /// The incidents that failed together in each new group, keyed by lead incident ID.
+    /// The incidents that failed together in each new group, keyed by the ID of the group's primary
+    /// incident.
     pub(super) group_evidence: BTreeMap<IncidentId, GroupEvidence>,
     /// Number of candidates visited so far while building evidence for incidents that are waiting
     /// to be grouped.
@@ -113,7 +116,8 @@ impl ChangesBuilder<'_> {
         self.changes.to_reconcile.entry(group).or_default().insert(id);
     }
 
-    /// Requests reconciliation, unless no channel can have an alert for the incident or its group.
+    /// Requests an update of the incident's alerts, unless no channel can have an alert for the
+    /// incident or its group.
     fn request_reconcile_if_announced(&mut self, id: IncidentId) {
         let Some(incident) = self.snapshot.incidents.get(&id) else { return };
         if incident.is_announced() || incident.group_id.is_some() {
@@ -161,8 +165,8 @@ impl ChangesBuilder<'_> {
         (Settlement::Nobody, explanation)
     }
 
-    /// Handles an escalation in scope or a resolution. The effect on a group is determined later,
-    /// during reconciliation.
+    /// Announces that an incident has spread to more regions or has resolved. The effect on its
+    /// group is determined later, when alerts are reconciled.
     fn send_update(&mut self, id: IncidentId) -> (Settlement, &'static str) {
         self.request_reconcile_if_announced(id);
         match self
@@ -213,7 +217,7 @@ impl ChangesBuilder<'_> {
         }
     }
 
-    /// Postpones suppressed intents, and adds a timeline event whenever the reason changes.
+    /// Postpones suppressed notifications, and adds a timeline event whenever the reason changes.
     fn apply_suppressions(&mut self) {
         let previous_reasons: BTreeMap<(IncidentId, i64), &str> = self
             .snapshot

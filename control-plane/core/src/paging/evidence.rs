@@ -42,8 +42,8 @@ impl ChangesBuilder<'_> {
         self.evidence_json(&input, omitted, subplan)
     }
 
-    /// Builds the evidence for an announced incident. If the incident leads a group, the evidence
-    /// covers that group.
+    /// Builds the evidence for an announced incident. If it is a group's primary incident, the
+    /// evidence covers the whole group.
     pub(super) fn lead_evidence(&self, lead: IncidentId) -> Value {
         if !self.context.include_evidence {
             return json!({});

@@ -18,7 +18,7 @@ impl ChangesBuilder<'_> {
         let previous_id =
             self.context.previous_groups.get(&(form.lead, form.is_low_priority)).copied();
         let group = StoredGroup {
-            // Reopen the group that this incident led before, if there is one.
+            // Reopen the earlier group that had the same primary incident, if there is one.
             id: previous_id.unwrap_or_else(new_id),
             cause: form.cause.clone(),
             summary: form.summary.clone(),

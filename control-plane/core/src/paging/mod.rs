@@ -2,9 +2,10 @@
 //!
 //! This happens in two phases:
 //!
-//! 1. **Announce.** Each incident change leaves a [`PendingIntent`]. When an intent is due,
-//!    [`plan`] uses a [`PagingSnapshot`] to decide which incidents to announce, group or delay, and
-//!    [`decide()`] converts the plan into changes to store. No messages are sent yet.
+//! 1. **Announce.** Each incident change leaves a [`PendingNotification`]. When a notification is
+//!    due, [`plan`] uses a [`PagingSnapshot`] to decide which incidents to announce, group or
+//!    delay, and [`changes_from_plan`] converts the plan into changes to store. No messages are
+//!    sent yet.
 //! 2. **Reconcile.** [`reconcile_alerts`] computes the desired alerts for each channel from the
 //!    announced incidents, and sends a message wherever they differ from the alerts already sent.
 //!
@@ -84,7 +85,8 @@ pub const RECHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(5);
 /// The state needed to plan announcements.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
-    /// Incidents with pending intents, plus all open incidents that have reached their quorum.
+    /// Incidents with pending notifications, plus all open incidents that have reached their
+    /// quorum.
     pub candidates: Vec<Candidate>,
     /// The groups that are currently open.
     pub groups: Vec<Group>,
@@ -120,7 +122,7 @@ pub struct Candidate {
     pub quorum_failed_at: Option<Timestamp>,
     /// The ID of the open group that the incident belongs to, if any.
     pub group: Option<GroupId>,
-    /// The incident's pending intents, in event order.
+    /// The incident's pending notifications, in event order.
     #[serde(rename = "waiting")]
     pub pending: Vec<PendingIntent>,
     #[serde(rename = "traits")]
@@ -146,7 +148,7 @@ pub struct Candidate {
     #[serde(rename = "told_by_region")]
     pub notified_by_region: bool,
     /// Whether the monitor was already degraded or without data before an upgrade from a version
-    /// that didn't notify about that.
+    /// that sent no notifications for those states.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "before_upgrade")]
     pub predates_upgrade: bool,
@@ -222,7 +224,7 @@ pub struct GroupingAttributes {
 pub struct Group {
     pub id: GroupId,
     pub cause: Cause,
-    /// The lead incident, whose ID identifies the group's alerts.
+    /// The group's primary incident, whose ID identifies the group's alerts.
     pub lead: IncidentId,
     /// When the most recent member started failing.
     #[serde(rename = "newest_started_at")]
@@ -233,7 +235,8 @@ pub struct Group {
     /// Whether the group is low priority, because its members aren't down in a quorum of regions.
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
-    /// Number of open members, excluding incidents that are only listed as dependants.
+    /// Number of open incidents in the group, excluding those that are only included because they
+    /// depend on a member.
     pub unresolved: u32,
     /// The severity shared by the group's members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -248,10 +251,10 @@ pub struct Plan {
     pub joins: Vec<GroupJoin>,
     #[serde(rename = "sends")]
     pub announcements: Vec<PlannedAnnouncement>,
-    /// Intents that need no notification of their own.
+    /// Pending notifications to drop without sending a separate message.
     #[serde(rename = "folds")]
     pub dismissals: Vec<DismissedIntents>,
-    /// Intents that are postponed.
+    /// Pending notifications to postpone.
     #[serde(rename = "holds")]
     pub suppressions: Vec<SuppressedIntents>,
     /// Incidents that leave their group, because they need a notification of their own.
@@ -268,13 +271,13 @@ impl Plan {
     }
 }
 
-/// A group to create. Its lead appears in [`Plan::announcements`], unless it was already announced
-/// on its own.
+/// An incident group to create. Its primary incident (`lead`) appears in [`Plan::announcements`],
+/// unless it was already announced on its own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedGroup {
     pub cause: Cause,
     pub lead: IncidentId,
-    /// The group's members, excluding the lead.
+    /// The incidents in the group, other than `lead`.
     pub members: Vec<IncidentId>,
     /// Incidents that depend on a member. They are listed with the group, but their own
     /// notifications are suppressed.
@@ -291,7 +294,7 @@ pub struct PlannedGroup {
 pub struct GroupJoin {
     pub incident_id: IncidentId,
     pub group: GroupRef,
-    /// Event numbers of the intents that are fulfilled by joining the group.
+    /// Event numbers of the pending notifications that the group's notification replaces.
     pub events: Vec<i64>,
     /// Whether the incident depends on a member, so that it is only listed and its own notification
     /// is suppressed.
@@ -299,7 +302,8 @@ pub struct GroupJoin {
     pub suppressed: bool,
 }
 
-/// Refers to an existing group by ID, or to an entry in [`Plan::new_groups`] by its lead incident.
+/// Refers to an existing group by its ID, or to an entry in [`Plan::new_groups`] by the ID of its
+/// primary incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GroupRef {
@@ -319,14 +323,15 @@ pub struct PlannedAnnouncement {
     pub opening_included: bool,
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
-    /// The new group that this incident leads, if any.
+    /// The new group of which this is the primary incident, if any.
     pub group: Option<GroupRef>,
-    /// Event numbers of the incident's other intents that this announcement also covers.
+    /// Event numbers of the incident's other pending notifications that are merged into this
+    /// announcement.
     #[serde(rename = "folded")]
     pub merged_events: Vec<i64>,
 }
 
-/// An incident's intents that are dropped without a notification.
+/// An incident's pending notifications that are dropped without being sent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DismissedIntents {
     pub incident_id: IncidentId,
@@ -335,7 +340,7 @@ pub struct DismissedIntents {
     pub explanation: String,
 }
 
-/// An incident's intents that are postponed to a later time.
+/// An incident's pending notifications that are postponed to a later time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredSuppressedIntents")]
 pub struct SuppressedIntents {
@@ -368,7 +373,7 @@ impl From<StoredSuppressedIntents> for SuppressedIntents {
 }
 
 /// Plans the announcements that are due at `now`. After the plan is applied, planning again returns
-/// an empty plan until another intent is due.
+/// an empty plan until another notification is due.
 pub fn plan(input: &Input, now: Timestamp) -> Plan {
     groups::Planner::new(input, now).run()
 }

@@ -42,8 +42,8 @@ pub(super) const PARENT_WAIT_TIMEOUT: TimeDelta = TimeDelta::from_mins(1);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ParentState {
-    /// The parent is not down. `since` is when it last recovered from an outage, or 0 if there was
-    /// none.
+    /// The parent monitor is not down. `since` is when it last recovered from an outage, or the
+    /// Unix epoch if there was none.
     #[serde(rename = "well")]
     Healthy {
         since: Timestamp,

@@ -13,7 +13,7 @@ use crate::subject::SubjectKind;
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The incidents that are excluded from the first transaction of a paging round.
+/// The incidents that are left for later transactions when a large notification plan is split up.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct DeferredBatches {
     /// The incident IDs for each subsequent transaction.

@@ -39,14 +39,16 @@ const MAX_RESULT_LAG: TimeDelta = TimeDelta::from_mins(5);
 /// Failure reasons that imply a response from the target, and therefore a working network.
 const REASONS_WITH_RESPONSE: [&str; 6] =
     ["status", "body", "header", "response", "assertion", "tls_expired"];
-/// Maximum delay of an intent, slightly above the 10-minute limit on the group wait. An intent
-/// scheduled further ahead means that the clock was set back, so it becomes due immediately.
+/// Maximum delay of a pending notification, slightly above the 10-minute limit on the group wait. A
+/// notification scheduled further ahead means that the clock was set back, so it becomes due
+/// immediately.
 pub const MAX_INTENT_DELAY: TimeDelta = TimeDelta::from_mins(11);
 
 /// An organisation's outages and pending notifications, with the context needed to plan them.
 #[derive(Debug, Clone, Default)]
 pub struct PagingSnapshot {
-    /// Incidents that have pending intents, are down, were recently degraded or lead an open group.
+    /// Incidents that have pending notifications, are down, were recently degraded or are the
+    /// primary incident of an open group.
     pub incidents: BTreeMap<IncidentId, Incident>,
     pub intents: Vec<QueuedIntent>,
     /// The monitors that `incidents` refer to, keyed by monitor ID.
@@ -83,12 +85,12 @@ pub enum AlertDeliveryStatus {
     Accepted,
 }
 
-/// A pending notification intent and the incident that it belongs to.
+/// A pending notification and the incident that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QueuedIntent {
     pub incident_id: IncidentId,
     pub pending: PendingIntent,
-    /// The reason that the intent was most recently postponed.
+    /// The reason that the notification was most recently postponed.
     pub suppression_reason: Option<String>,
 }
 
@@ -103,7 +105,7 @@ pub struct MonitorFacts {
     pub revised_at: Option<Timestamp>,
     /// Whether failures are intermittent, in which case an apparent recovery may be a coincidence.
     pub is_intermittent: bool,
-    /// See [`Candidate::quorum_failed_at`].
+    /// When a quorum of regions was last known to be failing (see [`Candidate::quorum_failed_at`]).
     pub failed_at: Option<Timestamp>,
     /// The IP addresses at which the target was last reached.
     pub addresses: BTreeSet<String>,
@@ -230,8 +232,8 @@ impl PagingSnapshot {
             .unwrap_or_default()
     }
 
-    /// Returns the severity to use in notifications. An outage keeps its severity as it narrows in
-    /// scope.
+    /// Returns the severity to use in notifications. An outage keeps its severity even as some
+    /// regions recover.
     pub(super) fn notification_severity(&self, incident: &Incident, is_outage: bool) -> Severity {
         match self.monitor(incident) {
             Some(monitor) if is_outage => {

@@ -129,8 +129,8 @@ pub(super) fn next_step<'a>(
     }
 }
 
-/// Returns `true` if the candidate has a resolution intent that isn't due yet, usually because it
-/// is waiting for the verdict history.
+/// Returns `true` if the incident has a recovery notification that isn't due yet, usually because
+/// it is waiting for the verdict history to be recomputed.
 pub(super) fn is_resolution_pending(candidate: &Candidate, now: Timestamp) -> bool {
     resolution_intent(candidate).is_some_and(|resolution| resolution.due_at > now)
 }

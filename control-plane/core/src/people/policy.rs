@@ -50,8 +50,7 @@ pub enum AccessDecision {
 }
 
 impl AccessPolicy {
-    /// Evaluates a user's claims. `current` is the user's membership, or `None` if they have no
-    /// account.
+    /// Evaluates a user's claims. `current_membership` is `None` if the user has no account.
     pub fn evaluate(&self, claims: &Claims, current: Option<Membership>) -> AccessDecision {
         if let Some(owner) = current.filter(|membership| membership.role == Role::Owner) {
             return AccessDecision::Allow(owner);

@@ -94,10 +94,9 @@ impl Outage {
 
 /// Computes the verdict history for `window.range`.
 ///
-/// `history` contains the checks in `window.read_range`, in any order, and `stored` contains the
-/// stored verdicts for the same period. The stored verdicts provide the state before the first
-/// check, and the verdicts that aren't derived from checks (heartbeat monitors and the `agree`
-/// rule).
+/// `history` contains the checks in `window.read_range`, in any order, and `stored_verdicts` covers
+/// the same period. The stored verdicts provide the state before the first check, and the verdicts
+/// that aren't derived from checks (heartbeat monitors and the `agree` rule).
 pub fn compute_history(
     mut history: History,
     stored: &[VerdictChange],

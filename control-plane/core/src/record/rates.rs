@@ -21,7 +21,7 @@ use std::ops::Range;
 pub(super) struct FailureRateTimeline {
     /// Changes in chronological order. `None` marks the end of a period.
     changes: Vec<(Timestamp, Option<FailureRatePeriod>)>,
-    /// Runs of consecutive failures that the failure rate doesn't explain, keyed by region ID.
+    /// Periods with too many consecutive failures to be intermittent, keyed by region ID.
     outages: BTreeMap<RegionId, Vec<Range<Timestamp>>>,
 }
 
@@ -159,10 +159,10 @@ fn rule_at(history: &History, at: Timestamp) -> Option<FailureRateRule> {
     FailureRateRule::new(spec, &voters.map(|region| region.id).collect::<Vec<_>>())
 }
 
-/// Returns `true` if these checks may be affected by a failure rate, so that the history needs a
-/// wider window.
+/// Returns `true` if these checks may be part of a period of intermittent failures, so that a wider
+/// time range must be recomputed.
 ///
-/// This is the case if a region failed briefly or more than once, or if a `stored` verdict is
+/// This is the case if a region failed briefly or more than once, or if a stored verdict is
 /// degraded. Any failure qualifies if the live verdict didn't see it in time.
 pub fn may_have_failure_rate(
     history: &History,

@@ -1,8 +1,8 @@
 //! Computes one region's state transitions from its checks.
 //!
-//! A state starts at the first check of the streak that leads to it. After a gap longer than
-//! `stale_after`, the region has no data from the time that its next check was due. Editing a
-//! monitor doesn't interrupt a streak, but pausing it does.
+//! A state starts at the first of the consecutive checks that lead to it. After a gap longer than
+//! `stale_after`, the region has no data from the time that its next check was due. Pausing a
+//! monitor resets the count of consecutive results, but editing it doesn't.
 
 use super::window::{Window, interval};
 use crate::correlation::{
@@ -173,7 +173,7 @@ pub(super) fn effective_revision(
     (is_running && has_region && spec.has_same_target(&checked.spec)).then_some(newer)
 }
 
-/// Reason given to a failure that is ignored because its agent was distrusted.
+/// Reason code for a failure that is ignored because its agent was considered unreliable.
 const DISTRUSTED_FAILURE_REASON: &str = "unsupported_distrust";
 
 struct RegionTimeline<'a> {
@@ -187,7 +187,8 @@ struct RegionTimeline<'a> {
 
 impl<'a> RegionTimeline<'a> {
     /// Initialises the region with the state that corresponds to `verdict`. This only matters if
-    /// results alternate, because any streak overrides the initial state.
+    /// results alternate, because enough consecutive failures or successes override the initial
+    /// state.
     fn seed(&mut self, revision: &'a Revision, verdict: Verdict, at: Timestamp) {
         let (outcome, check_count) = match verdict {
             Verdict::Up => (Outcome::Ok, 1),
@@ -207,7 +208,7 @@ impl<'a> RegionTimeline<'a> {
         self.advance_to(check.started_at);
         let mut previous_check = None;
         if let Some((last, previous_revision)) = self.last_check {
-            // The streak counter requires consecutive slots and increasing start times.
+            // `StreakCounter` requires consecutive slot numbers and increasing start times.
             (check.slot, check.started_at) =
                 (last.slot + 1, check.started_at.max(last.started_at + TimeDelta::MILLISECOND));
             previous_check = Some(last);

@@ -66,8 +66,8 @@ pub fn plan_repairs<'a>(
     }
 
     let is_missing = |(outage, owner): &(&Outage, &Option<IncidentId>)| {
-        // A brief overlap of regional failures is already reported by the incident below the
-        // quorum.
+        // If regions only briefly failed at the same time, the low-priority incident for those
+        // regions already reports it.
         let already_reported =
             (!is_late && !outage.is_notifiable()) || outage.worst.is_failure_rate();
         // The live verdict may have treated the outage as part of a failure rate incident.

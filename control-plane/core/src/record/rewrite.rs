@@ -49,8 +49,8 @@ impl Correction {
     }
 }
 
-/// Returns the changes that replace `stored` with `computed` within `range`. Later verdicts are
-/// preserved.
+/// Returns the changes that replace `stored_verdicts` with `computed_verdicts` within `range`.
+/// Later verdicts are preserved.
 pub fn plan_rewrite(
     stored: &[VerdictChange],
     computed: &[VerdictChange],

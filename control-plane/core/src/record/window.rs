@@ -134,7 +134,8 @@ impl RecomputeRequest {
             (RecomputeCause::Upgrade, _) => (end < self.until).then_some(end)?,
             _ if !window.is_last() => end,
             (_, Some(since)) => since.max(self.from),
-            // Downgrade the cause, because any further late results will create a new request.
+            // Treat the remaining range as an ordinary state change, because any further late
+            // results will create a new request.
             (_, None) => {
                 let rest =
                     Self { cause: RecomputeCause::StateChange, from: end, marked_at: end, ..*self };
@@ -178,8 +179,7 @@ impl Window {
     }
 }
 
-/// Returns the earliest time for which all inputs to the verdict are still stored. `oldest` is the
-/// oldest stored revision.
+/// Returns the earliest time for which all inputs to the verdict are still stored.
 fn earliest_computable(
     oldest: &Revision,
     retained_from: Timestamp,

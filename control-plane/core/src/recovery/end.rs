@@ -46,7 +46,7 @@ pub enum ClosureReason {
     Unobserved,
     /// The quorum now exceeds the number of failing regions.
     QuorumRaised,
-    /// Only distrusted agents reported the failure.
+    /// The failure was only reported by agents that are considered unreliable.
     Distrusted,
     /// A slowdown lasted so long that it became the new baseline.
     NewBaseline,

@@ -39,8 +39,8 @@ impl Proof {
         (observed_at >= earliest_valid || earliest_valid > now).then_some(Self(()))
     }
 
-    /// Returns a proof if the checks from any `failed` region have improved. If `failed` is empty,
-    /// any region that is up is sufficient.
+    /// Returns proof of recovery if the checks from any of `failed_regions` have improved. If that
+    /// list is empty, any region that is up or degraded is sufficient.
     pub(crate) fn from_regions(failed: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
         let has_improved = |view: &RegionView| {
             let previous = failed
@@ -73,7 +73,7 @@ pub(crate) enum Observation {
     AcceptedDelivery(Timestamp),
     /// An agent sent a heartbeat.
     AgentHeartbeat(Timestamp),
-    /// A previously distrusted agent ran a check that was compared with other regions.
+    /// An agent that was considered unreliable ran a check that was compared with other regions.
     ComparedCheck(Timestamp),
     /// The database's disk had enough free space.
     FreeDiskSpace(Timestamp),

@@ -9,7 +9,7 @@ use std::ops::Range;
 /// An outage that overlaps the reporting period.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportedOutage<'a> {
-    /// The outage's full time range. An ongoing outage ends at `i64::MAX`.
+    /// The outage's full time range. An ongoing outage ends at `Timestamp::MAX`.
     pub range: Range<Timestamp>,
     /// The duration that counts as downtime in the report.
     pub downtime: TimeDelta,

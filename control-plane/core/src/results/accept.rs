@@ -43,8 +43,8 @@ impl RowValidator {
     pub fn validate_row(&self, row: &ResultRow) -> Result<AcceptedRow, RejectedRow> {
         let monitor_id = parse_monitor_id(&row.monitor_id)?;
         let confirmation = self.validate_confirmation(monitor_id, row)?;
-        // Derive the due time from the slot, so that each slot has a single key regardless of the
-        // time that the agent reports.
+        // Compute the due time from the schedule instead of trusting the agent's value, so that
+        // each scheduled check has exactly one database key.
         let (revision, due_us) = match confirmation {
             Some(_) => (
                 self.find_assignments(monitor_id, row.revision)?.0,
@@ -61,8 +61,8 @@ impl RowValidator {
             monitor_id,
             revision,
             slot: row.slot,
-            // Undated slots are numbered from boot, so store the boot ID to keep different boots
-            // from colliding.
+            // Results without absolute times number their slots from the host's boot. Store the
+            // boot ID so that rows from different boots don't collide.
             confirmation_id: confirmation
                 .map(|mark| mark.id)
                 .or(self.undated_boot.map(|boot| ConfirmationId::from_uuid(boot.as_uuid())))
@@ -90,8 +90,8 @@ impl RowValidator {
         Ok(AcceptedRow { row: stored, outcome, report })
     }
 
-    /// Returns the slot of the row's monitor that was in progress at time `at`, and that slot's due
-    /// time.
+    /// Returns the number and due time of the schedule slot that contains time `at`, for the
+    /// monitor that `row` belongs to.
     pub(super) fn slot_at(&self, row: &ResultRow, at: Timestamp) -> Option<(i64, Timestamp)> {
         let (_, assignments) =
             self.find_assignments(parse_monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
@@ -126,8 +126,8 @@ impl RowValidator {
         Ok(AcceptedRange { range, due_at, report })
     }
 
-    /// Validates a confirmation check and returns its round and index, or `None` for a scheduled
-    /// check.
+    /// Validates a confirmation check and returns its confirmation ID and index, or `None` for a
+    /// scheduled check.
     ///
     /// The confirmation must have been requested from this agent, and the check must have started
     /// after the request.
@@ -217,10 +217,11 @@ impl RowValidator {
         Ok((revision, due.to_micros()))
     }
 
-    /// Returns `true` if the agent was still assigned the monitor at `due`, under a later revision
-    /// than `ended`.
+    /// Returns `true` if, at `due_at`, the agent was assigned a later revision of the monitor in
+    /// `ended_assignment`.
     ///
-    /// An unreachable agent doesn't learn of an edit, so it keeps checking the old revision.
+    /// An unreachable agent doesn't learn that a monitor was edited, so it keeps checking the old
+    /// revision.
     fn has_later_assignment(&self, ended: &AssignedSlots, due: Timestamp) -> bool {
         let later_revisions = (ended.monitor_id, ended.revision + 1)..=(ended.monitor_id, i64::MAX);
         let mut later_assignments =

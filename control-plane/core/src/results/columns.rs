@@ -20,7 +20,8 @@ pub(super) fn ensure(
     if condition { Ok(()) } else { Err(RejectedRow { field, rule }) }
 }
 
-/// Converts a row's observations to columns, leaving the slot fields unset.
+/// Converts a check's outcome, timings and response data to database columns, leaving the
+/// scheduling columns unset.
 pub fn parse_result(row: &ResultRow) -> Result<(Outcome, NewResult), RejectedRow> {
     let (outcome, reason) = parse_outcome(row)?;
     let result = NewResult {

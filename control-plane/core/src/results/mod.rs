@@ -76,7 +76,7 @@ pub struct NewResult {
     pub monitor_id: MonitorId,
     pub revision: i64,
     pub slot: i64,
-    /// ID of the confirmation round, or nil for a scheduled check.
+    /// ID of the request for confirmation checks, or nil for a scheduled check.
     pub confirmation_id: ConfirmationId,
     pub confirmation_index: i64,
     pub due: TimestampMicros,

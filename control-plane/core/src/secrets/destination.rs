@@ -6,8 +6,8 @@ use hyperverge_protocol::monitor::{Auth, Kind, MonitorSpec, TlsOptions};
 use hyperverge_protocol::placeholders::expand_template;
 use hyperverge_protocol::probes::flow::FlowStep;
 
-/// Returns the first field in `new` that changes the destination or transport security of the
-/// secrets in `stored`.
+/// Returns the first field in `new_spec` that changes the destination or transport security of the
+/// secrets in `stored_spec`.
 pub(super) fn first_changed_field(new: &MonitorSpec, stored: &MonitorSpec) -> Option<&'static str> {
     let proxy = |spec: &MonitorSpec| redact(spec).http.proxy;
     // Ignore the client key, which doesn't affect who receives the secrets.

@@ -1,4 +1,5 @@
-//! Redacts TCP dialogues, treating everything sent after a login starts as secret.
+//! Redacts the send/expect steps of TCP monitors, treating everything sent after a login starts as
+//! secret.
 
 use super::placeholders::has_only_secret_references;
 use super::span::{PathHash, Span, redact_spans};
@@ -40,7 +41,8 @@ pub(super) fn redact(steps: &[Step]) -> Vec<Step> {
     steps.iter().map(|step| redact_step(step, &mut login_started)).collect()
 }
 
-/// Restores the secrets from `stored`, but only if `steps` sends the same data in the same order.
+/// Restores the secrets from `stored_steps`, but only if `steps` sends the same data in the same
+/// order.
 ///
 /// This prevents an edit from sending a secret in another context, such as the body of an email.
 pub(super) fn restore(steps: &mut [Step], stored: &[Step]) {

@@ -50,7 +50,7 @@ pub fn redact_target(target: &str) -> String {
     redact_spans(target, &FieldFormat::Url.secret_spans(target))
 }
 
-/// Replaces the redaction markers in `new` with the secrets from `stored`.
+/// Replaces the redaction markers in `new_spec` with the secrets from `stored_spec`.
 ///
 /// # Errors
 ///

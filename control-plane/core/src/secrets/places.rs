@@ -217,8 +217,8 @@ fn url_secret_spans(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
     let mut offset =
         text[host_start..path_end].find('/').map_or(path_end, |slash| host_start + slash);
 
-    // Include the preceding path in a key's location, because that path determines who owns the
-    // key.
+    // Identify an API key by the URL path that precedes it, because that path determines who owns
+    // the key.
     let mut location = PathHash::ROOT.child("path");
     for segment in text[offset..path_end].split_inclusive(['/', ';']) {
         let name = segment.trim_end_matches(['/', ';']);

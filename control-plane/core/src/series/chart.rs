@@ -54,7 +54,7 @@ pub struct ChartPoint {
 }
 
 impl Chart {
-    /// Creates a chart with `points` intervals of `step_us`, starting at `from_us`.
+    /// Creates a chart with `points` intervals of length `step`, starting at `start`.
     pub fn new(from: TimestampMicros, step: Micros, points: usize) -> Self {
         Self {
             from,

@@ -84,7 +84,7 @@ impl PackedCheck {
 /// Encodes how far an agent's reporting lagged when a check arrived.
 ///
 /// 0 means that the agent didn't report its progress, and 1 that the information was deleted. Any
-/// other value is 2 + [`MAX_CLOCK_LEAD_MS`] + the lag in milliseconds.
+/// other value is 2 + [`MAX_CLOCK_AHEAD_MS`] + the lag in milliseconds.
 fn encode_lag(received_at: Timestamp, through: BatchWatermark) -> i64 {
     match through {
         BatchWatermark::Absent => 0,

@@ -35,7 +35,7 @@ pub(super) struct CheckAttributes {
     pub(super) redirects: i64,
     #[prost(bytes = "vec", optional, tag = "9")]
     pub(super) details: Option<Vec<u8>>,
-    /// ID of the confirmation round, or empty for a scheduled check.
+    /// ID of the confirmation request that triggered this check, or empty for a scheduled check.
     #[prost(bytes = "vec", tag = "10")]
     pub(super) burst_id: Vec<u8>,
     #[prost(string, tag = "11")]

@@ -44,9 +44,10 @@ pub struct StoredCheck {
     pub agent_id: String,
     /// When the result was stored.
     pub received_at: Timestamp,
-    /// The time up to which the agent had reported all results, as of this check's batch.
+    /// The time up to which the agent had reported all of its results when it uploaded this check.
     pub complete_through: BatchWatermark,
-    /// The check result. Its `confirmation_index` is negative if the check is undated.
+    /// The check result. Its `confirmation_index` is negative if its times are relative to the
+    /// host's boot instead of absolute.
     pub row: NewResult,
 }
 

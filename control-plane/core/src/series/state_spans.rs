@@ -16,7 +16,7 @@ pub struct RegionStateSpan {
 }
 
 /// Groups chronologically ordered `checks` into spans between `from` and `to`. The state becomes
-/// unknown after `max_gap_ms` without a check.
+/// unknown after `max_gap` without a check.
 pub fn build_state_spans(
     checks: Vec<StoredCheck>,
     max_gap: TimeDelta,

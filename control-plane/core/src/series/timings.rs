@@ -43,7 +43,8 @@ pub fn unpack_timings(body: &[u8], range: &Range<Timestamp>) -> Result<Vec<Timin
         let index = index.ok_or_else(|| UnpackError::new("a check has no facts"))?;
         let phase_sum =
             phases.iter().filter_map(|phase| to_micros(phase[row])).reduce(Micros::saturating_add);
-        // The total is stored as an offset from the bucket of the phase sum.
+        // The total duration is stored as a difference in bucket indices, relative to the sum of
+        // the check's phase durations.
         let duration_us = phase_sum.or_else(|| {
             to_micros(totals[row] + i64::from(DurationBucket::from_micros(Some(Micros::ZERO)).0))
         });

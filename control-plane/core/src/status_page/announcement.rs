@@ -37,7 +37,7 @@ words!(
 );
 
 /// A recurring maintenance window, with the unfinished occurrences that start within
-/// [`MAX_LEAD_TIME_MS`].
+/// [`MAX_LEAD_TIME`].
 #[derive(Debug, Clone)]
 pub struct RecurringWindow {
     pub suppression: Suppression,
@@ -181,7 +181,8 @@ impl Occurrence {
             if post.is_in_progress(now) { PostState::InProgress } else { PostState::Scheduled };
         let at = next_update_at(post, now);
         let text = "The time of this work has changed.".to_owned();
-        // Leave room for this update and for a later withdrawal.
+        // Stay two below the update limit, leaving room for this update and for a later
+        // cancellation.
         post.updates.truncate(MAX_UPDATES - 2);
         post.updates.push(Update { at, state, text, cancelled: false });
         Some(at)

@@ -73,8 +73,8 @@ impl MonitorFacts {
                 State::Degraded
             }
             _ if is_recovery_unproven => State::Unresolved,
-            // Prefer the fresh evaluation, because the stored verdict persists while an edit
-            // restarts the checks.
+            // After a monitor is edited, its stored verdict is out of date until checks resume, so
+            // prefer the fresh evaluation.
             State::Up if evaluation.verdict == Verdict::Unknown => State::Unknown,
             _ => state,
         }

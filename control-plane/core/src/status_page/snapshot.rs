@@ -240,7 +240,8 @@ fn overall_status(
             )),
         };
 
-    // An incident post counts even if it isn't linked to any component.
+    // An active incident post marks the page as disrupted, even if it isn't linked to any
+    // component.
     let incident = active_posts.iter().find(|post| post.kind == PostKind::Incident);
     let incident = incident.map(|post| (ComponentState::Disrupted, post.title.clone()));
     let disruption =

@@ -52,8 +52,9 @@ pub fn needs_trace(existing: &[ExistingTrace<'_>], address: &str, is_failing: bo
     existing.len() < MAX_TRACES_PER_REGION && matches!(outcomes[..], [] | [TraceOutcome::Connected])
 }
 
-/// Returns `true` if a recent traceroute from the same agent to the same address can be reused. A
-/// traceroute that contradicts the check must predate the change in reachability.
+/// Returns `true` if a recent traceroute from the same agent to the same address can be reused. If
+/// its outcome disagrees with the latest check, reachability has changed since, so it is out of
+/// date.
 pub fn is_reusable(outcome: TraceOutcome, is_failing: bool) -> bool {
     match outcome {
         TraceOutcome::Pending | TraceOutcome::NotTraced => true,

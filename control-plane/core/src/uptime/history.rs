@@ -33,7 +33,7 @@ pub struct ManualCorrection {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OutageIncident {
     pub id: IncidentId,
-    /// The incident's time range. An open incident ends at `i64::MAX`.
+    /// The incident's time range. An open incident ends at `Timestamp::MAX`.
     pub time: Range<Timestamp>,
     pub acknowledged_at: Option<Timestamp>,
     pub cause: Option<String>,

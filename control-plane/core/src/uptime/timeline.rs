@@ -22,8 +22,8 @@ pub enum State {
     Maintenance,
     Up,
     Degraded,
-    /// The monitor was down when its data stopped, so other monitors being healthy doesn't prove a
-    /// recovery.
+    /// The monitor was down when its results stopped arriving. This outranks `Up` when timelines
+    /// are combined, because other monitors being healthy doesn't prove that it recovered.
     Unresolved,
     Down,
 }
@@ -151,7 +151,7 @@ impl Timeline {
     }
 
     /// Returns the spans that overlap `range`, without clipping them. The timeline's final span
-    /// ends at `i64::MAX`.
+    /// ends at `Timestamp::MAX`.
     pub fn spans(
         &self,
         range: Range<Timestamp>,

@@ -38,8 +38,8 @@ impl<'a> ComparedResult<'a> {
         let failing = count(PeerResult::Failing);
         let healthy = count(PeerResult::Healthy);
 
-        // A failure that reaches the monitor's quorum is never contradicted. A quorum of one
-        // doesn't count, because every agent would confirm itself.
+        // Don't blame the agent for a failure that a quorum of regions sees. A quorum of one is
+        // exempt, because any failing agent would reach it alone.
         let quorum = target.quorum as usize;
         let reaches_quorum = quorum > 1 && failing + 1 >= quorum;
         let outvoted = healthy > failing + count(PeerResult::Pending);
@@ -53,11 +53,11 @@ impl<'a> ComparedResult<'a> {
         }
     }
 
-    /// Returns `true` if this result shows that an agent distrusted at `distrusted_at` is still
-    /// faulty.
+    /// Returns `true` if this result shows that an agent marked as faulty at `distrusted_at` is
+    /// still faulty.
     ///
-    /// The result must be a failure that no other agent sees and that doesn't predate the fault. An
-    /// older failure has another cause, such as a target that blocks this agent.
+    /// The result must be a failure that no other agent sees and that doesn't predate the agent's
+    /// fault. An older failure has another cause, such as a target that blocks this agent.
     fn indicates_fault(&self, distrusted_at: Timestamp) -> bool {
         let since = self.observation.failing_since;
         (self.is_contradicted || !self.has_peer_evidence)
@@ -70,7 +70,7 @@ impl<'a> ComparedResult<'a> {
 enum PeerResult {
     Failing,
     Healthy,
-    /// Another check is needed before the observation can count either way.
+    /// Another check is needed to tell whether the other agent agrees or disagrees.
     Pending,
     Inconclusive,
 }
@@ -86,9 +86,9 @@ fn classify_peer(
     };
     match (peer.failing_since, peer.healthy_since) {
         (Some(_), _) if trusted => PeerResult::Failing,
-        // Count a distrusted peer's failure if it started at about the same time, because the peer
-        // may simply have seen the same outage first. An older failure is due to the peer's own
-        // fault.
+        // Even if the peer is marked as faulty, accept its failure when both failures started at
+        // about the same time, because it may simply have seen the outage first. An older failure
+        // is blamed on the peer.
         (Some(since), _) if (since - failing_since).abs() <= target.peer_wait => {
             PeerResult::Failing
         }
@@ -122,8 +122,8 @@ impl<'a> AgentResults<'a> {
         self.0.iter().filter(|result| result.has_trusted_peer)
     }
 
-    /// Returns `true` if nearly all of the most recent observations are contradicted, however few
-    /// there are.
+    /// Returns `true` if nearly all of the agent's most recent results, however few, are failures
+    /// on targets that other agents find healthy.
     fn has_sudden_fault(&self, now: Timestamp, criterion: DistinctBy) -> bool {
         let mut unrelated = UnrelatedTargetCounter::new(criterion);
         let mut contradicted = 0;
@@ -144,7 +144,8 @@ impl<'a> AgentResults<'a> {
         })
     }
 
-    /// Returns `true` if at least half of all observations are contradicted.
+    /// Returns `true` if at least half of the agent's results are failures on targets that other
+    /// agents find healthy.
     fn has_widespread_failures(&self, criterion: DistinctBy) -> bool {
         let contradicted = || self.comparable().filter(|result| result.is_contradicted);
         contradicted().count() * 2 >= self.comparable().count()

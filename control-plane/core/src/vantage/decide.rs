@@ -25,7 +25,7 @@ pub struct AgentTrust {
     pub id: String,
     pub host_name: String,
     pub region_id: RegionId,
-    /// When the agent became distrusted, or `None` if it is trusted.
+    /// When the agent was marked as faulty, or `None` if its results are trusted.
     pub distrusted_at: Option<Timestamp>,
 }
 
@@ -193,7 +193,7 @@ impl FleetSnapshot {
     }
 }
 
-/// A trust plan and the input that it was computed from.
+/// The planned changes to which agents are trusted, and the data that they were computed from.
 #[derive(Debug, Clone, Default)]
 pub struct TrustChanges {
     pub input: TrustInput,
@@ -228,7 +228,7 @@ pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
     };
 
     let mut plan = plan_trust(&input, now);
-    // Skip subjects that already have an incident, such as an offline region.
+    // Skip agents and regions that already have an incident, for example for being offline.
     plan.incidents_to_open.retain(|fault| {
         !other_incidents.iter().any(|(kind, id, _)| (*kind, id) == (fault.subject, &fault.id))
     });
@@ -267,10 +267,10 @@ impl TrustChanges {
         self.retrusted_assignments.iter().map(|(monitor_id, _)| *monitor_id).collect()
     }
 
-    /// Returns the reset state for a region whose agent is trusted again, or `None` if no reset is
-    /// needed.
+    /// Returns the reset state for a region whose faulty agent has recovered, or `None` if no reset
+    /// is needed.
     ///
-    /// Results from the distrusted period are discarded, so that the next check determines the
+    /// Results from while the agent was faulty are discarded, so that the next check determines the
     /// state.
     pub fn reset_region_state(
         &self,
@@ -282,7 +282,7 @@ impl TrustChanges {
         needs_reset.then(|| row.clone().reset_after_distrust())
     }
 
-    /// Returns the condition for an agent or region that has become distrusted.
+    /// Returns the `Condition` that opens an incident for a faulty agent or region.
     pub fn opening_condition(
         &self,
         fault: &AgentFault,
@@ -292,8 +292,8 @@ impl TrustChanges {
         distrusted_condition(&self.subject_name(&fault.id), fault, group_wait, now)
     }
 
-    /// Returns the condition for a subject that is no longer distrusted. `name` is the subject's
-    /// name when its incident opened.
+    /// Returns the `Condition` that resolves the incident of an agent or region that is no longer
+    /// faulty. `name` is the name it had when the incident opened.
     pub fn closing_condition(
         &self,
         subject: (SubjectKind, &str),

@@ -17,8 +17,8 @@ impl TrustInput {
         self.agents.iter().any(|agent| belongs_to_subject(agent, subject, id))
     }
 
-    /// Returns the input relevant to a subject, truncated to `limit` targets, and the number of
-    /// targets omitted.
+    /// Returns the data relevant to one agent or region, truncated to `limit` targets, and the
+    /// number of targets omitted.
     pub fn evidence_for(&self, subject: SubjectKind, id: &str, limit: usize) -> (Self, usize) {
         let is_subject = |agent: &&Agent| belongs_to_subject(agent, subject, id);
         let subject_agents: BTreeSet<&str> =
@@ -57,8 +57,8 @@ pub(super) fn belongs_to_subject(agent: &Agent, subject: SubjectKind, id: &str) 
     }
 }
 
-/// Returns a sort key that ranks the subject's failing targets first, then its healthy targets,
-/// then the rest. Recent observations come first within each rank.
+/// Returns a sort key that ranks the targets failing for `subject_agents` first, then their healthy
+/// targets, then the rest. Recent observations come first within each rank.
 fn relevance_key(
     target: &ObservedTarget,
     subject_agents: &BTreeSet<&str>,

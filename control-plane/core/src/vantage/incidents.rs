@@ -1,4 +1,5 @@
-//! Incident conditions for a distrusted agent or region, as opposed to the targets that it checks.
+//! Opens and resolves incidents about a faulty agent or region, as opposed to the targets that it
+//! checks.
 //!
 //! These incidents only notify routes that explicitly match agents or regions.
 
@@ -11,7 +12,7 @@ use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_elapsed;
 
-/// Returns the failing condition for an agent or region that has become distrusted.
+/// Returns the `Condition` that opens an incident for a faulty agent or region.
 pub fn distrusted_condition(
     name: &str,
     fault: &AgentFault,
@@ -29,8 +30,8 @@ pub fn distrusted_condition(
     failure.into()
 }
 
-/// Returns the condition that resolves the incident of an agent or region that is no longer
-/// distrusted.
+/// Returns the `Condition` that resolves the incident of an agent or region that is no longer
+/// considered faulty.
 pub fn trusted_condition(
     input: &TrustInput,
     (kind, id): (SubjectKind, &str),

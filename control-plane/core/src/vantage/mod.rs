@@ -17,7 +17,7 @@
 //! it failing or haven't checked it yet, and the failing agents don't form a quorum.
 //!
 //! - Only trusted agents that checked the target after the failure started can contradict it. Other
-//!   agents are given [`peer_wait_ms`] to run their check.
+//!   agents are given [`peer_check_timeout`] to run their check.
 //! - An agent that only saw the target recover after the latest failed check doesn't contradict the
 //!   failure, because the next check may see the recovery too.
 //! - A distrusted agent's failures still count if they started at the same time. Without this rule,
@@ -53,19 +53,19 @@ pub use decide::{
 };
 pub use incidents::{distrusted_condition, trusted_condition};
 
-/// Maximum age of the observations used to detect a sudden fault.
+/// Maximum age of the check results used to detect that an agent has suddenly become faulty.
 pub const RECENT_OBSERVATION_WINDOW: TimeDelta = TimeDelta::from_secs(15);
-/// Number of unrelated targets that must fail before an agent is distrusted. Fewer could be a
-/// coincidence.
+/// Number of unrelated targets that must fail before the agent itself is considered faulty. Fewer
+/// could be a coincidence.
 pub const MIN_UNRELATED_TARGETS: usize = 3;
-/// Maximum age of a failure that counts towards a sudden fault.
+/// Maximum age at which a check failure is evidence that an agent has suddenly become faulty.
 pub const MAX_SUDDEN_FAILURE_AGE: TimeDelta = TimeDelta::from_mins(2);
 /// Time allowed between a failure and the response to the confirmation request that it triggers.
 pub const CONFIRMATION_GRACE: TimeDelta = TimeDelta::from_secs(2);
 /// Time needed to request checks from other agents and receive the results, excluding the checks
 /// themselves.
 const DELIVERY_OVERHEAD: TimeDelta = TimeDelta::from_secs(5);
-/// Minimum time for which an agent remains distrusted.
+/// Minimum time for which a faulty agent's results are ignored.
 pub const MIN_DISTRUST: TimeDelta = TimeDelta::from_mins(1);
 
 /// The data used to compare an organisation's agents.
@@ -74,7 +74,7 @@ pub struct TrustInput {
     pub agents: Vec<Agent>,
     #[serde(rename = "watches")]
     pub targets: Vec<ObservedTarget>,
-    /// The kind and ID of each subject that has an open incident for being distrusted.
+    /// The kind and ID of each agent or region that has an open incident for unreliable results.
     #[serde(rename = "open")]
     pub open_incidents: BTreeSet<(SubjectKind, String)>,
 }
@@ -98,12 +98,12 @@ pub struct ObservedTarget {
     pub host: String,
     /// The /24 or /48 network in which the target was last reached, if known.
     pub network: Option<String>,
-    /// Number of failing regions that form a quorum. Zero in evidence that was stored without this
-    /// field.
+    /// Number of failing regions needed to mark the monitor as down. Defaults to zero for older
+    /// stored records that lack this field.
     #[serde(default)]
     #[serde(rename = "needed")]
     pub quorum: u32,
-    /// How long to wait for other agents to check the target. See [`peer_wait_ms`].
+    /// How long to wait for other agents to check the target. See [`peer_check_timeout`].
     #[serde(default)]
     #[serde(rename = "settles_ms")]
     pub peer_wait: TimeDelta,
@@ -113,8 +113,8 @@ pub struct ObservedTarget {
 
 /// Returns how long it takes, after a failure starts, for all other agents to check the target.
 ///
-/// This is two timeouts with confirmation checks, or an interval and a timeout without them. It is
-/// capped at [`MAX_SUDDEN_FAILURE_AGE_MS`].
+/// This is twice the check timeout if confirmation checks are enabled, and otherwise the interval
+/// plus the timeout. It is capped at [`MAX_SUDDEN_FAILURE_AGE`].
 pub fn peer_wait(spec: &MonitorSpec) -> TimeDelta {
     let to_millis = |span: Span| TimeDelta::from_std(span.0);
     let start_delay =
@@ -159,7 +159,7 @@ impl AgentObservation {
 /// Changes to which agents are trusted, and the resulting changes to incidents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrustPlan {
-    /// IDs of the agents to distrust.
+    /// IDs of the agents newly found to be faulty, whose results will be ignored.
     #[serde(rename = "lose")]
     pub to_distrust: Vec<String>,
     /// IDs of the agents to trust again.
@@ -168,7 +168,7 @@ pub struct TrustPlan {
     /// Faults that need a new incident.
     #[serde(rename = "open")]
     pub incidents_to_open: Vec<AgentFault>,
-    /// The kind and ID of each subject whose incident should be resolved.
+    /// The kind and ID of each agent or region whose incident should be resolved.
     #[serde(rename = "close")]
     pub incidents_to_resolve: Vec<(SubjectKind, String)>,
 }
@@ -179,23 +179,24 @@ impl TrustPlan {
     }
 }
 
-/// The evidence for distrusting an agent, or all agents in a region.
+/// The evidence that an agent, or every agent in a region, is faulty.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentFault {
     pub subject: SubjectKind,
     pub id: String,
-    /// Number of monitors that fail for the subject but are healthy for other agents.
+    /// Number of monitors that fail for this agent or region but are healthy for other agents.
     pub contradicted: u32,
-    /// Number of the subject's monitors that other agents also check.
+    /// Number of this agent's or region's monitors that other agents also check.
     pub compared: u32,
-    /// Number of contradicted targets that are unrelated to each other.
+    /// Number of targets that fail only for this agent or region and are unrelated to each other by
+    /// name and network.
     pub unrelated: u32,
-    /// When the earliest contradicted failure started.
+    /// Start of the earliest failure on a target that other agents find healthy.
     pub since: Option<Timestamp>,
 }
 
 impl AgentFault {
-    /// Describes the fault as a phrase that follows the subject's name.
+    /// Describes the fault as a phrase that follows the name of the agent or region.
     pub fn summary(&self) -> String {
         let observer_phrase = match self.subject {
             SubjectKind::Region => "its agents see",
@@ -207,7 +208,7 @@ impl AgentFault {
         )
     }
 
-    /// Describes the counts that justify distrusting the subject.
+    /// Explains, with failure counts, why the agent or region is considered faulty.
     pub fn explanation(&self) -> String {
         format!(
             "{} of {} monitors that others check too fail only for it; {} of these are unrelated",
@@ -216,7 +217,8 @@ impl AgentFault {
     }
 }
 
-/// Compares the agents' observations at `now` and plans any changes of trust.
+/// Compares the agents' check results at `now`, and decides which agents have become faulty or have
+/// recovered.
 pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
     let mut plan = TrustPlan::default();
     let mut trusted: BTreeSet<&str> = input
@@ -234,8 +236,8 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
         }
     }
 
-    // Compare again without the newly distrusted agents, so that they don't count as evidence about
-    // other agents.
+    // Compare again without the agents just found to be faulty, so that their results don't affect
+    // decisions about other agents.
     let updated = FleetComparison::new(input, &trusted, now);
     for agent in &input.agents {
         let Some(distrusted_at) = agent.distrusted_at else { continue };
@@ -260,8 +262,9 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
     plan
 }
 
-/// Returns the subjects that should have an open incident: each distrusted agent, or its region if
-/// all of the region's agents failed together. An agent that already has an incident keeps it.
+/// Returns the agents and regions that should have an open incident: each faulty agent, or its
+/// region if all of the region's agents failed together. An agent that already has an incident
+/// keeps it.
 fn incident_subjects(
     input: &TrustInput,
     faulty: &BTreeSet<&str>,

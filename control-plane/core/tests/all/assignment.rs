@@ -420,7 +420,8 @@ fn monitor_lacks_votes_when_unassigned_regions_form_quorum() {
         "two of three can tell, so it rests"
     );
 
-    // Distrusting one of the two remaining regions leaves too few votes.
+    // Marking the agents in one of the two remaining regions as faulty leaves too few regions for a
+    // quorum.
     let mut distrusted = input.clone();
     for agent in &mut distrusted.agents {
         agent.distrusted = agent.region_id == RegionId::from_u128(101);

@@ -340,7 +340,8 @@ proptest! {
             prop_assert!(outage.resolved_at.is_none_or(|at| at >= outage.opened_at));
         }
         for pair in outages.windows(2) {
-            // Incidents may only overlap when an outage opens during an announced warning.
+            // Incidents may only overlap when an outage starts during a warning that users were
+            // already notified of.
             let is_warning = pair[0].verdict == Verdict::Degraded && pair[0].first_notified_at().is_some();
             let is_allowed_overlap = is_warning && pair[1].verdict == Verdict::Down;
             let is_after = pair[0].resolved_at.is_some_and(|at| at <= pair[1].opened_at);

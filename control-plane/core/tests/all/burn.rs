@@ -13,7 +13,8 @@ use std::ops::Range;
 const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const NOW: Timestamp = Timestamp::from_millis(100_000 * MINUTE.as_millis());
 
-/// Returns the minutes spent in slow streaks, in isolated slow checks and in fast checks.
+/// Returns the minutes spent in consecutive slow checks, in isolated slow checks and in fast
+/// checks.
 ///
 /// Each region's pattern has one character per minute: `.` for fast, `s` for slow, `x` for failed
 /// and a space for no check.

@@ -1,4 +1,5 @@
-//! Tests for streak counting, region states and quorum voting.
+//! Tests how consecutive check results determine each region's state, and how a quorum of regions
+//! determines the verdict.
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::{Slots, voting_region_names};
@@ -152,8 +153,8 @@ fn confirmation_checks_count_once_without_advancing_slot() {
         step(&mut counter, confirmation(2, 1, ts(104_000), Outcome::Ok)),
         ReportDisposition::Counted
     );
-    // A slot's scheduled check still counts after confirmation checks that ran during the previous
-    // slot.
+    // The next scheduled check still affects the region's state after the confirmation checks that
+    // preceded it.
     assert_eq!(step(&mut counter, check_report(11, Outcome::Ok)), ReportDisposition::Counted);
     assert_eq!(counter.into_row().unwrap().state, RegionState::Up);
 
@@ -267,7 +268,8 @@ fn region_without_fresh_results_is_unknown() {
     );
     assert_eq!(state_and_reason(&assigned_region(Some(100_000), None), 190_001), unknown("silent"));
 
-    // After a handover, the previous agent's results count until the new agent's first slot is due.
+    // After a reassignment, the previous agent's results apply until the new agent's first check is
+    // due.
     let mut handed_over = assigned_region(Some(99_999), None);
     handed_over.assignment.as_mut().unwrap().predecessor_complete_through = Some(ts(95_000));
     assert_eq!(state_and_reason(&handed_over, 100_000), (RegionState::Up, None));
@@ -380,8 +382,8 @@ fn each_quorum_type_requires_expected_vote_count() {
                 "{quorum:?}, {down} down"
             );
 
-            // A region without data casts no vote, but the verdict is unknown if its vote could
-            // complete the quorum.
+            // A region without data doesn't count as down, but the verdict is unknown if one more
+            // failing region would reach the quorum.
             let mut missing_data: Vec<RegionView> = (0..4).map(state).collect();
             missing_data[3].state = U;
             let votes = down.min(3);

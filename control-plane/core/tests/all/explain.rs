@@ -1,4 +1,5 @@
-//! Tests for replaying stored decisions, and for the text that explains votes and notifications.
+//! Tests for replaying stored decisions, and for the text that explains region states and
+//! notifications.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

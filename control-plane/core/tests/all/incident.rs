@@ -93,7 +93,7 @@ fn apply_change(open: Option<&OpenIncident>, change: &Change, now: i64) -> Optio
     })
 }
 
-/// Simulates the correlator by marking a pending outage as announced.
+/// Marks a pending outage notification as sent, as the control plane would.
 fn mark_announced(open: &mut OpenIncident) {
     let is_due = open.verdict == Verdict::Down && open.phase != OutagePhase::None;
     open.phase = OutagePhase::new(open.is_announced() || is_due, None);
@@ -280,8 +280,8 @@ fn outage_starts_when_quorum_is_reached() {
 fn escalation_to_global_notifies_only_once() {
     let mut fixture = IncidentFixture::default();
     fixture.observe(&[D, D, O], 0);
-    // Simulate an outage that was briefly global, but had narrowed again when its notification was
-    // sent.
+    // Simulate an outage that briefly affected all regions, but affected only some by the time its
+    // notification was sent.
     let mut open = fixture.open.clone().unwrap();
     open.max_down_scope = Some(Scope::Global);
     fixture.open = Some(open);
@@ -469,7 +469,7 @@ fn continuous_flapping_sends_only_three_notifications() {
     }
     assert_eq!(notices.len(), 3, "{notices:?}");
 
-    // Time without data doesn't count towards the settle period.
+    // Time without data doesn't count towards how long a flapping monitor must stay healthy.
     fixture.observe(&[D, D, D], DAY);
     let healthy_at = DAY + MINUTE;
     fixture.observe(&[O, O, O], healthy_at);
@@ -540,9 +540,9 @@ fn distrusted_agent_failure_is_withdrawn_unless_announced() {
 }
 
 proptest! {
-    /// For any region states and correlator timing, no outage is announced without a quorum, every
-    /// announced outage gets a recovery notification, and each incident opens and resolves at most
-    /// once.
+    /// For any region states and notification timing, no outage alert is sent without a quorum,
+    /// every outage alert is followed by a recovery notification, and each incident opens and
+    /// resolves at most once.
     #[test]
     fn every_announced_outage_gets_recovery_notification(
         rounds in proptest::collection::vec((proptest::collection::vec(any_state(), 3), prop::bool::ANY), 1..40),
@@ -581,8 +581,8 @@ proptest! {
             let is_down = evaluate_states(&states).verdict == Verdict::Down;
             prop_assert!(!is_down || open.as_ref().is_some_and(|open| open.phase != OutagePhase::None));
             if let Some(open) = open.as_mut().filter(|_| correlator_runs) {
-                // Announce any pending outage regardless of its current state, because it is at
-                // least reported together with its resolution.
+                // Mark any pending outage notification as sent, even if the outage has ended,
+                // because users are then told of it in the recovery notification.
                 open.phase = OutagePhase::new(open.phase != OutagePhase::None, None);
             }
         }

@@ -1,4 +1,5 @@
-//! Tests streak counting when concurrent checks arrive in any order.
+//! Tests how consecutive failures are counted when the results of concurrent checks arrive in any
+//! order.
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{
@@ -105,7 +106,8 @@ fn late_success_does_not_cancel_newer_failures() {
     let row = state_after(&[&failures[..], std::slice::from_ref(&slow)].concat()).unwrap();
     assert_eq!((row.failures, row.state), (2, RegionState::Down));
 
-    // A late result does break the streak if it started between two failures.
+    // A late result resets the count of consecutive failures if its check started between two of
+    // them.
     for outcome in [Well, Outcome::Policy] {
         let slow = check_report(None, ts(101_000), outcome);
         let reports = [
@@ -169,8 +171,8 @@ fn arb_checks() -> impl Strategy<Value = Vec<(Outcome, bool, usize)>> {
 }
 
 proptest! {
-    /// The counted streak never exceeds the number of consecutive failures received, ordered by
-    /// start time. The two are equal unless a result other than a failure arrived late.
+    /// The stored failure count never exceeds the number of consecutive failures received, ordered
+    /// by start time. The two are equal unless a result other than a failure arrived late.
     #[test]
     fn consecutive_failures_are_counted_by_start_time(checks in arb_checks()) {
         let mut index = 0;

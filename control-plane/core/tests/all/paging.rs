@@ -24,7 +24,7 @@ fn pending_intent(event_number: i64, kind: NoticeKind, due_at: Timestamp) -> Pen
     PendingIntent { event_number, kind, due_at, is_low_priority: false }
 }
 
-/// Returns a candidate for a monitor that is down, with its first notification due now.
+/// Returns an incident for a monitor that is down, with its first notification due now.
 pub(crate) fn down_candidate(number: u128, host: &str) -> Candidate {
     Candidate {
         incident_id: id(number),
@@ -504,7 +504,8 @@ fn healthy_parent_is_not_common_cause() {
         (CauseKind::Parent, 1)
     );
 
-    // A late child joins a group led by a sibling, but not a group led by the parent.
+    // A dependent monitor that fails later joins the group if the group's primary incident is a
+    // sibling's, but not if it is the parent's.
     let plan_late_child = |lead: Candidate| {
         let group = Group {
             cause: Cause { kind: CauseKind::Parent, value: "monitor-1".to_owned() },
@@ -601,7 +602,8 @@ fn low_priority_member(number: u128) -> Candidate {
     Candidate { group: Some(GroupId::from_u128(77)), ..down_candidate(number, "edge.example") }
 }
 
-/// Returns a low-priority group led by incident 1, with `unresolved` open members.
+/// Returns a low-priority group with incident 1 as its primary incident and `unresolved_count` open
+/// members.
 pub(crate) fn low_priority_group(unresolved: u32) -> Group {
     Group {
         id: GroupId::from_u128(77),
@@ -783,8 +785,8 @@ fn late_detected_outage_is_not_grouped_with_ongoing() {
 }
 
 proptest! {
-    /// For any pending intents, no intent is settled twice, no outage is announced unless the
-    /// verdict is down, and no suppressed notification is sent.
+    /// For any pending notifications, none is handled twice, no outage alert is sent unless the
+    /// monitor is down, and no suppressed notification is sent.
     #[test]
     fn intents_settle_once_and_outages_require_quorum(
         generated in prop::collection::vec(any_candidate(), 0..24), unresolved in 0u32..3, quiet: bool,

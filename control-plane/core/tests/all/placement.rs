@@ -49,8 +49,8 @@ fn assigned_fleet(agents: &[&str]) -> PlannerInput {
     input
 }
 
-/// Plans and applies assignments, returning the number of monitors moved. Asserts that no slot is
-/// skipped or assigned twice.
+/// Plans and applies assignments, returning the number of monitors moved. Asserts that no scheduled
+/// check is skipped or assigned twice.
 fn rebalance(input: &mut PlannerInput) -> usize {
     const NOW: Timestamp = Timestamp::from_millis(1_000_000);
     let planned = plan(input, NOW);

@@ -547,8 +547,8 @@ fn arb_pattern() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    /// Each batch invalidates its own time range, and the stored history is corrected
-    /// incrementally.
+    /// Each batch of results causes its time range to be recomputed, so the stored history is
+    /// corrected incrementally.
     #[test]
     fn verdict_history_is_independent_of_arrival_order(
         regions in prop::collection::vec(arb_pattern(), 1..4),

@@ -42,7 +42,7 @@ fn undated_validator() -> RowValidator {
     new_validator(true)
 }
 
-/// Returns the second check of confirmation round 7.
+/// Returns the result of the second check for confirmation request 7.
 fn confirmation_row() -> ResultRow {
     ResultRow {
         burst_id: Bytes::copy_from_slice(Uuid::from_u128(7).as_bytes()),

@@ -152,7 +152,7 @@ fn only_peer_checks_after_failure_can_contradict() {
     quorum_of_one.targets[..3].iter_mut().for_each(|target| target.quorum = 1);
     assert_eq!(plan_trust(&quorum_of_one, NOW).to_distrust, ["a"]);
 
-    // If a peer sees the same failures, no agent is distrusted.
+    // If another agent sees the same failures, no agent is marked as faulty.
     for target in &mut outage.targets[..3] {
         set_failing(&mut target.observations[1], NOW - ms(9_000), NOW - ms(9_000));
     }
@@ -177,8 +177,8 @@ fn last_agent_to_see_recovery_stays_trusted() {
     }
     assert_eq!(plan_trust(&recovering, NOW).to_distrust, ["a"]);
 
-    // The peers' successful confirmation checks still contradict the failure after they check
-    // again.
+    // Agent `a` is still marked as faulty if the other agents found the targets healthy just after
+    // its failure, and have checked again since.
     for target in &mut recovering.targets[..3] {
         set_failing(&mut target.observations[0], NOW - ms(9_000), NOW - ms(9_000));
         set_healthy(&mut target.observations[1], NOW - ms(8_000), NOW - ms(1_000));
@@ -189,7 +189,7 @@ fn last_agent_to_see_recovery_stays_trusted() {
 
 #[test]
 fn one_healthy_region_cannot_override_failing_quorum() {
-    // Two of three regions are failing, and agent `a` was distrusted before `b` had checked.
+    // Two of three regions are failing, and agent `a` was marked as faulty before `b` had checked.
     let mut outage = fleet_input(|agent, _| agent < 2);
     outage.agents[0].distrusted_at = Some(NOW - MIN_DISTRUST);
     outage.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
@@ -236,8 +236,8 @@ fn last_agent_to_see_regional_recovery_stays_trusted() {
 
 #[test]
 fn distrusted_agent_does_not_shield_other_agents() {
-    // Agent `a` develops a fault. Agent `c` is already distrusted, and has long been failing every
-    // check.
+    // Agent `a` develops a fault. Agent `c` is already marked as faulty, and has long been failing
+    // every check.
     let mut broken = fleet_input(|agent, site| agent == 2 || (agent == 0 && site < 3));
     broken.agents[2].distrusted_at = Some(NOW - ms(1_000));
     broken.open_incidents.insert((SubjectKind::Agent, "c".to_owned()));

@@ -1,7 +1,7 @@
-//! Tracks whether agents are able to run their assignments.
+//! Tracks whether agents are able to check the monitors assigned to them.
 //!
-//! An assignment's first results determine whether its region gets a vote. This module also detects
-//! when an agent starts or stops rejecting a monitor.
+//! An assignment's first results determine whether its region counts towards the monitor's quorum.
+//! This module also detects when an agent starts or stops rejecting a monitor.
 
 use hyperverge_control_core::correlation::{CheckReport, can_check_target};
 use hyperverge_control_core::ids::MonitorId;
@@ -10,7 +10,7 @@ use hyperverge_control_store::assignments::AgentAssignment;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
 
-/// Changes that a batch reveals in an agent's ability to run its assignments.
+/// Changes in which monitors an agent is able to check, as observed in one result batch.
 ///
 /// All maps are keyed by monitor ID and revision.
 #[derive(Debug, Default)]

@@ -1,4 +1,4 @@
-//! Validates a batch's rows against the agent's assignments and confirmation orders.
+//! Validates a batch's rows against the monitors and confirmation checks assigned to the agent.
 
 use super::abilities::AbilityChanges;
 use super::redact::redact_rows;
@@ -65,8 +65,8 @@ pub(super) async fn validate_rows(
         }
     }
 
-    // Skip the missed ranges of an undated batch, because they have no timestamps. The verdict
-    // history treats their slots as unknown anyway.
+    // Ignore reports of missed checks if the batch has no wall-clock times, because they can't be
+    // timestamped. Verdict history treats those checks as unknown anyway.
     for range in batch.missed.iter().filter(|_| reference_boot.is_none()) {
         match validator.validate_missed(range) {
             Ok(valid) => {
@@ -99,7 +99,8 @@ pub(super) async fn validate_rows(
     Ok(accepted)
 }
 
-/// Loads the confirmation orders that the batch's rows refer to, if they were issued to this agent.
+/// Loads the confirmation check requests that the batch's rows refer to, if they were sent to this
+/// agent.
 async fn load_confirmation_orders(
     tx: &mut Tx,
     verified: &VerifiedBatch,

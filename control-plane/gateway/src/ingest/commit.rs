@@ -69,8 +69,8 @@ pub(super) async fn store_batches(
     Ok(outcomes.into_values().collect())
 }
 
-/// Returns the outcome for a duplicate or rejected batch, or `None` if the batch is next in its
-/// lane and should be stored.
+/// Returns the outcome for a duplicate or rejected batch, or `None` if the batch has the next
+/// expected sequence number and should be stored.
 async fn check_sequence(
     tx: &mut Tx,
     verified: &VerifiedBatch,

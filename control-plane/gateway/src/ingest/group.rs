@@ -55,11 +55,11 @@ pub(super) async fn run(
     }
 }
 
-/// Commits a group and responds to each batch. On failure, falls back to committing the batches
-/// individually.
+/// Stores several batches in one transaction and responds to each. On failure, falls back to
+/// committing the batches individually.
 async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
     // Sort so that all replicas write rows in the same order, which makes deadlocks rare. The sort
-    // is stable, so each lane's batches stay in order.
+    // is stable, so batches from the same agent queue stay in sequence.
     group.sort_by(|a, b| {
         let key = |pending: &PendingBatch| {
             (pending.verified.source.organisation_id, pending.verified.db_lane())
@@ -90,7 +90,7 @@ async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
     }
 }
 
-/// An error that prevented a group from being committed.
+/// An error that prevented a group of batches from being committed.
 #[derive(Debug, thiserror::Error)]
 enum CommitError {
     #[error("cannot start a database transaction")]
@@ -197,8 +197,8 @@ pub(crate) fn report_evaluation(shared: &Shared, summary: &EvaluationSummary) {
     }
 }
 
-/// Records confirmation metrics. Wakes the signing task if checks were requested, and the
-/// correlator if a round has completed.
+/// Records metrics for confirmation checks. Wakes the signing task if checks were requested, and
+/// the correlator if a confirmation has completed.
 fn report_confirmations(shared: &Shared, stats: &ConfirmationStats) {
     shared.metrics.confirmations_requested_total.inc_by(stats.requested);
     for (reason, count) in &stats.skipped {

@@ -10,11 +10,12 @@ use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// Batches waiting to be committed, in one FIFO queue per lane.
+/// Batches waiting to be committed, in separate FIFO queues for live and backlog results.
 pub(super) struct LaneQueues {
     live: VecDeque<PendingBatch>,
     backlog: VecDeque<PendingBatch>,
-    /// Weighted number of rows that the next commit takes from each lane.
+    /// Maximum number of rows that the next commit takes from each queue, with failures weighted
+    /// more heavily.
     max_weight: usize,
 }
 
@@ -23,10 +24,10 @@ impl LaneQueues {
         Self { live: VecDeque::new(), backlog: VecDeque::new(), max_weight: MAX_GROUP_ROWS }
     }
 
-    /// Adapts the group size to the duration of the last commit.
+    /// Adjusts the number of rows per commit based on how long the last commit took.
     ///
-    /// Commits must stay short because heartbeats and notifications wait for their locks. Fixed
-    /// weights aren't enough, since successes cost as much as failures while monitors are
+    /// Commits must stay short because heartbeats and notifications wait for their locks. A fixed
+    /// cost per row isn't enough, since successes cost as much as failures while monitors are
     /// recovering.
     pub(super) fn record_commit_duration(&mut self, elapsed: Duration) {
         let new_weight = if elapsed > SLOW_COMMIT_THRESHOLD {

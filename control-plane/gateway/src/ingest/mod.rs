@@ -1,17 +1,18 @@
-//! Stores the results in signed batches exactly once (step 4 in `ARCHITECTURE.md`).
+//! Stores the check results in agents' signed batches exactly once (step 4 in `ARCHITECTURE.md`).
 //!
 //! | Module | Purpose |
 //! |---|---|
 //! | `verify` | Checks an envelope's signature, agent ID and size |
-//! | `commit` | Locks the lanes and identifies new batches |
+//! | `commit` | Uses sequence numbers to identify new batches |
 //! | `accept` | Validates rows using `hyperverge_control_core::results` |
 //! | `write` | Inserts new batches in bulk |
 //! | `reports` | Updates verdicts and incidents (steps 5 and 6) in the same transaction |
-//! | `abilities` | Detects an assignment's first result, which gives its region a vote |
+//! | `abilities` | Detects a region's first result, after which it counts towards the quorum |
 //! | `ongoing_outages` | Counts failures that only repeat a known outage |
 //! | `group` | Commits queued batches together and sends the responses |
 //!
-//! The transaction locks the agent's lane, and the response is sent only after it commits:
+//! Each agent has two upload queues ("lanes"), live and backlog, whose batches are numbered
+//! separately. The transaction locks the lane, and the response is sent only after it commits:
 //!
 //! | Batch number | Response |
 //! |---|---|
@@ -21,7 +22,7 @@
 //! | Any, from a superseded session | Rejected as busy |
 //! | Too high | Rejected with the expected number |
 //!
-//! A failed group is retried, and then committed one batch at a time so that a bad batch doesn't
+//! A failed group commit is retried, and then split into single batches so that a bad batch doesn't
 //! delay the others. A batch that can't be stored is rejected as busy, and the agent keeps it.
 
 mod abilities;
@@ -71,7 +72,7 @@ pub struct BatchOutcome {
     pub number: u64,
     /// Number of rows stored.
     pub stored: u32,
-    /// Number of rows skipped because their slot already had a result.
+    /// Number of rows skipped because a result for the same scheduled check was already stored.
     pub duplicates: u32,
     /// Number of rows that failed validation.
     pub rejected: u32,
@@ -147,8 +148,8 @@ pub fn ingest_task(
 impl IngestHandle {
     /// Stores a batch, returning once it is committed.
     ///
-    /// Each lane's batches must be submitted in arrival order. Waits while the queue is full, which
-    /// applies backpressure to the sender.
+    /// Batches from the same agent queue (live or backlog) must be submitted in arrival order.
+    /// Waits while the ingest queue is full, which applies backpressure to the sender.
     pub async fn submit(&self, source: &Source, envelope: &Envelope) -> IngestResult {
         match VerifiedBatch::from_envelope(source, envelope) {
             Ok(verified) => self.enqueue_and_wait(verified).await,

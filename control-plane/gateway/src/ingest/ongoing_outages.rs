@@ -53,8 +53,8 @@ pub(super) async fn lock_and_apply_repeats(
         }
     }
 
-    // If any region reported a change, drop the monitor's updates: the full evaluation counts the
-    // reports from all of its regions.
+    // Discard fast-path updates for monitors whose state changed in any region, because their full
+    // evaluation will count the same reports.
     rows.retain(|(key, ..)| ongoing.contains_key(&key.monitor_id));
     states::update_region_states(tx, organisation_id, rows).await?;
     locked.retain(|state| !ongoing.contains_key(&state.monitor_id));

@@ -1,7 +1,7 @@
-//! Updates monitor states and incidents from newly ingested check results (steps 5 and 6).
+//! Updates monitor states and incidents from newly ingested check results (pipeline steps 5 and 6).
 //!
 //! Most reports are *routine*: a scheduled check succeeded. A routine report can't change a monitor
-//! that is steadily up, so one query per region filters those monitors out. Only the remaining
+//! that is already healthy, so one query per region filters those monitors out. Only the remaining
 //! monitors are evaluated. They are locked in ID order to avoid deadlocks.
 
 use super::{Source, ongoing_outages};
@@ -29,15 +29,17 @@ pub(super) type ReportsByMonitor = BTreeMap<MonitorRevision, Vec<SlotReport>>;
 #[derive(Debug, Default)]
 pub(super) struct PendingReports {
     by_region: BTreeMap<RegionKey, ReportsByMonitor>,
-    /// Maps each monitor with a non-routine report to the last agent that sent such a report.
+    /// For each monitor, the last agent that reported anything other than a successful scheduled
+    /// check.
     non_routine: BTreeMap<RegionKey, BTreeMap<MonitorId, String>>,
-    /// Results of confirmation checks, keyed by organisation ID, round ID and region ID.
+    /// Results of confirmation checks, keyed by organisation ID, confirmation ID and region ID.
     confirmation_results:
         BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, RegionTally>>>,
-    /// The latest check stored before each monitor's first non-routine report.
+    /// Each monitor's latest stored check, as of its first report that wasn't a successful
+    /// scheduled check.
     previous_checks: BTreeMap<RegionKey, BTreeMap<MonitorRevision, LatestCheck>>,
-    /// Monitors already handled by `load_previous_checks`. A second lookup could return the very
-    /// results that are awaiting evaluation.
+    /// Monitors already handled by `load_previous_checks`. They must not be looked up again,
+    /// because the query could then return the newly inserted results.
     looked_up: BTreeSet<(RegionKey, MonitorId)>,
     /// History invalidated by late reports, keyed by organisation ID and then by monitor ID.
     outdated_history: BTreeMap<OrganisationId, BTreeMap<MonitorId, OutdatedHistory>>,
@@ -79,8 +81,8 @@ impl PendingReports {
         reports.entry((monitor_id, revision)).or_default().push(report);
     }
 
-    /// Records that a report arrived late, so the monitor's history must be recalculated starting
-    /// at `from`.
+    /// Records that a report arrived late, so the monitor's history must be recalculated from
+    /// `start_time` onwards.
     pub(super) fn invalidate_history(
         &mut self,
         source: &Source,
@@ -93,8 +95,8 @@ impl PendingReports {
         outdated.from = outdated.from.min(from);
     }
 
-    /// Loads the latest stored check for monitors with a non-routine report. Each monitor is looked
-    /// up only once.
+    /// Loads the latest stored check of each monitor that reported anything other than a successful
+    /// scheduled check. Each monitor is looked up only once.
     pub(super) async fn load_previous_checks(
         &mut self,
         tx: &mut Tx,

@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 
 /// Maximum payload size: the agent's batch size limit plus room for encoding overhead.
 const MAX_PAYLOAD_BYTES: usize = MAX_BATCH_BYTES + 64 * 1024;
-/// Maximum number of missed slot ranges in a batch.
+/// Maximum number of ranges of missed checks in a batch.
 const MAX_MISSED_RANGES: usize = 10_000;
 
 /// A batch whose signature, agent ID and size have been verified. Its rows are validated later.
@@ -65,9 +65,11 @@ impl VerifiedBatch {
         Ok(Self { source: source.clone(), lane, number, payload_hash, batch })
     }
 
-    /// Returns the boot whose clock offset is used to timestamp an undated batch.
+    /// Returns the agent host's boot information, which converts the batch's boot-relative times to
+    /// wall-clock times.
     ///
-    /// Returns `None` if the batch is already dated or comes from an earlier boot.
+    /// Returns `None` if the batch already has wall-clock times or was recorded before the latest
+    /// reboot.
     pub(super) fn reference_boot(&self) -> Option<HostBoot> {
         self.source
             .boot
@@ -84,7 +86,7 @@ impl VerifiedBatch {
         self.number.cast_signed()
     }
 
-    /// Returns the lane as stored in the database.
+    /// Returns the database code for the batch's upload queue (live or backlog).
     pub(super) fn db_lane(&self) -> i64 {
         i64::from(i32::from(self.lane))
     }

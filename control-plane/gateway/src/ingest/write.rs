@@ -13,14 +13,14 @@ use hyperverge_control_store::results::{self, Origin};
 use hyperverge_control_store::{StoreError, Tx, certificates};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// A batch, paired with the set version in which its agent's assignments last changed.
+/// A batch, paired with the version at which its agent's assignments last changed.
 type NewBatch<'a> = (&'a VerifiedBatch, Option<i64>);
 /// Assignments keyed by organisation and region ID, and then by agent ID.
 type AssignmentsByRegion =
     BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<AgentAssignment>>>;
 
-/// Inserts the batches and returns the record stored for each. The caller must have locked their
-/// lanes.
+/// Inserts the batches and returns the record stored for each. The caller must have locked the
+/// agents' sequence numbers with `lock_lanes`.
 pub(super) async fn insert_batches(
     tx: &mut Tx,
     new_batches: &[NewBatch<'_>],

@@ -1,4 +1,4 @@
-//! Builds the signed message that tells an agent the control plane's addresses and link keys.
+//! Builds the signed message that tells an agent the control plane's addresses and TLS public keys.
 
 use hyperverge_control_base::keys::{KeyKind, Keys};
 use hyperverge_control_base::settings::Settings;

@@ -21,7 +21,7 @@ pub(super) struct AdmittedAgent {
     pub(super) boot: Option<HostBoot>,
     pub(super) agent: Agent,
     pub(super) session_id: AgentSessionId,
-    /// The next expected batch number for each lane.
+    /// The next expected batch number for the agent's live and backlog queues.
     pub(super) lanes: Vec<LaneState>,
 }
 

@@ -1,8 +1,8 @@
 //! Reconciles agents whose state is ahead of the database.
 //!
 //! A database restored from a backup lacks the most recently acknowledged batches and the latest
-//! assignment sets. The agent has already deleted those batches, so a lane that waited for them
-//! would stall forever. Instead, the lane resumes at the first unacknowledged number in
+//! assignments. The agent has already deleted those batches, so waiting for them would stall its
+//! uploads forever. Instead, each upload queue resumes at the first unacknowledged number in
 //! `Hello.lanes`. The agent has no batches below that number, so nothing more is lost.
 //!
 //! Batch numbers only ever increase, so a delayed `Hello` from an older session has no effect.
@@ -28,11 +28,11 @@ struct LostBatches {
     to: i64,
 }
 
-/// Advances each lane to the batch number reported by the agent, and requests a new assignment set
-/// if the agent's version is unknown.
+/// Advances the expected batch numbers to those reported by the agent, and reissues its assignments
+/// if the database doesn't know their version.
 ///
-/// Call this first in the transaction to match the lock order used by ingest: the lane, then the
-/// agent.
+/// Call this first in the transaction to match the lock order used by ingest: `agent_lanes`, then
+/// `agents`.
 pub(super) async fn reconcile(
     tx: &mut Tx,
     organisation_id: OrganisationId,

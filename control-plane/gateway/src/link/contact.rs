@@ -41,10 +41,11 @@ impl DatabaseHealth {
             > HEARTBEAT_DELAY_THRESHOLD
     }
 
-    /// Probes the database whenever no write has succeeded recently.
+    /// Tests the database connection whenever no write has succeeded recently.
     ///
-    /// This distinguishes an outage from a slow poll: invalidating every monitor's history takes
-    /// seconds, and would be just as slow on any other gateway.
+    /// This prevents a slow poll from being mistaken for a database outage. For example,
+    /// invalidating every monitor's history takes seconds, and would be just as slow on any other
+    /// gateway.
     pub(super) async fn probe_loop(&self, store: &Store) {
         loop {
             tokio::time::sleep(GATEWAY_POLL_INTERVAL).await;

@@ -1,8 +1,8 @@
 //! Enrols agents with a token, up to the token's usage limit.
 //!
-//! A single transaction locks the token, inserts the agent and its lanes, and records the use. A
-//! repeated request with the same key gets the same response, however much later it arrives,
-//! because the agent can't know whether its first attempt was received.
+//! A single transaction locks the token, inserts the agent and its batch sequence counters, and
+//! records the use. A repeated request with the same key gets the same response, however much later
+//! it arrives, because the agent can't know whether its first attempt was received.
 
 use super::{agent_keys, refusal};
 use crate::limits::MAX_TRANSACTION_ATTEMPTS;

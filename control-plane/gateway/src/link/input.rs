@@ -7,7 +7,7 @@ use hyperverge_protocol::token;
 use hyperverge_protocol::wire::{EnrollRequest, Hello};
 
 const ID_BYTES: usize = 16;
-/// Number of lanes per agent: one for live results and one for the backlog.
+/// Number of upload queues ("lanes") per agent: one for live results and one for the backlog.
 const LANE_COUNT: usize = 2;
 
 pub(super) fn validate_enroll(request: &EnrollRequest) -> Result<(), FieldProblem> {

@@ -1,8 +1,8 @@
 //! Tracks the latest session of each agent connected to this gateway.
 //!
-//! The gateway uses [`SessionSignals`] to notify a session of new assignment sets and open orders,
-//! or to close it. Sessions record heartbeats, accepted sets and sent orders in the registry, and
-//! [`super::reports`] flushes these to the database once per second.
+//! The gateway uses [`SessionSignals`] to notify a session of new assignments and on-demand
+//! requests, or to close it. Sessions record heartbeats, accepted assignment versions and sent
+//! requests in the registry, and [`super::reports`] flushes these to the database once per second.
 
 use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::{AgentSessionId, ConfirmationId, OrganisationId};
@@ -33,7 +33,8 @@ pub(super) struct SessionSignals {
     pub(super) eviction: watch::Receiver<Option<EvictionReason>>,
     /// The version of the latest stored assignment set.
     pub(super) latest_set_version: watch::Receiver<i64>,
-    /// All of the agent's open orders, including those already sent.
+    /// The agent's unfinished requests (confirmation checks, test runs and traceroutes), including
+    /// those already sent.
     pub(super) orders: watch::Receiver<Vec<OpenOrder>>,
 }
 
@@ -44,7 +45,7 @@ pub(super) struct Report {
     pub(super) heartbeat_skew: Option<TimeDelta>,
     pub(super) accepted_set: Option<i64>,
     pub(super) trusted_keys: Option<Fingerprints>,
-    /// IDs of the confirmation rounds whose orders have been sent.
+    /// IDs of the confirmation check requests that have been sent to the agent.
     pub(super) sent_confirmations: Vec<ConfirmationId>,
 }
 
@@ -215,7 +216,8 @@ impl Registry {
         }
     }
 
-    /// Replaces each session's open orders. Agents missing from `orders` get an empty list.
+    /// Replaces each session's list of unfinished requests. Agents missing from `orders` get an
+    /// empty list.
     pub(super) fn announce_orders(&self, mut orders: BTreeMap<String, Vec<OpenOrder>>) {
         for (agent_id, entry) in self.entries().iter() {
             let open_orders = orders.remove(agent_id).unwrap_or_default();

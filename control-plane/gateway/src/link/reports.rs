@@ -63,7 +63,8 @@ async fn write_reports(
     let reports: Vec<_> = pending.iter().map(session_report).collect();
     let current_sessions = agents::store_reports(&mut tx, &reports, now).await?;
 
-    // Lock agents before orders, as ingest does, to avoid deadlocks.
+    // Update confirmation requests after the agent rows. Ingest locks them in the same sequence,
+    // which avoids deadlocks.
     for PendingReport { agent_id, organisation_id, report, .. } in pending {
         if let Some(trusted) = &report.trusted_keys {
             agents::set_trusted_keys(&mut tx, agent_id, trusted).await?;

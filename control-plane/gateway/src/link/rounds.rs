@@ -1,7 +1,7 @@
 //! The poll loop, which writes the gateway's heartbeat and loads updates for its sessions once per
 //! second.
 //!
-//! A single transaction reads revocations, new assignment sets and open orders for all sessions.
+//! A single transaction reads revocations, new assignments and on-demand requests for all sessions.
 //! Polling never waits for a lock on an agent. Signalling `wake.gateway` triggers an early poll.
 
 use super::endpoint::Gateway;
@@ -109,8 +109,8 @@ async fn write_heartbeat(
     Ok(())
 }
 
-/// Loads revocations, quarantines, key changes, set versions and open orders, and forwards them to
-/// the sessions.
+/// Loads revocations, quarantines, key changes, assignment versions and on-demand requests, and
+/// forwards them to the agents' sessions.
 async fn refresh_sessions(gateway: &Gateway) -> Result<(), StoreError> {
     let ids = gateway.registry.agent_ids();
     if ids.is_empty() {

@@ -57,10 +57,10 @@ pub(super) struct Session<'g> {
     supports_address_updates: bool,
     key_changes: KeyChanges,
     trusted_keys: Fingerprints,
-    /// IDs of the open orders sent in this session.
+    /// IDs of the unfinished requests that this session has sent to the agent.
     ///
     /// Delivery isn't acknowledged, so the next session resends them. This is safe because the
-    /// agent runs each round only once.
+    /// agent runs each request only once.
     sent_orders: BTreeSet<Uuid>,
     last_frame_at: Instant,
 }
@@ -159,8 +159,8 @@ impl<'g> Session<'g> {
             () = self.set_delivery.wait_until_due() => self.send_latest_set().await,
             Ok(()) = self.settings.changed() => self.send_addresses().await,
             () = self.key_changes.changed() => self.handle_key_change().await,
-            // Send orders after assignment sets, because an order may refer to a monitor in the new
-            // set.
+            // Send assignments first, because an on-demand request may refer to a newly assigned
+            // monitor.
             Ok(()) = self.signals.orders.changed() => self.send_orders().await,
             frame = frames.recv(), if self.in_flight.len() < MAX_IN_FLIGHT_BATCHES => match frame {
                 Some(Ok(body)) => self.handle_frame(body).await,

@@ -1,26 +1,27 @@
-//! Tracks which assignment set a session has sent, and when to resend it.
+//! Tracks which version of its assignments an agent has been sent, and when to resend it.
 //!
-//! An agent doesn't respond if it fails to store a set, so each set is resent until it is accepted.
+//! An agent doesn't respond if it fails to store its assignments, so they are resent until it
+//! accepts them.
 
 use crate::limits::SET_RESEND_BACKOFF;
 use std::time::{Duration, Instant};
 
-/// Delay before sending another set, per kilobyte of the previous set, because the agent reads and
-/// stores each set in full.
+/// Delay between assignment updates, per kilobyte of the previous update, because the agent reads
+/// and stores its full assignment list each time.
 const DELAY_PER_KILOBYTE: Duration = Duration::from_micros(250);
 
 /// The delivery state of a session's assignment sets.
 #[derive(Debug)]
 pub(super) struct SetDelivery {
-    /// Version of the set that the agent is currently running.
+    /// Version of the assignments that the agent is currently running.
     pub(super) accepted_version: i64,
     /// Highest version that the agent already has or has been sent.
     pub(super) sent_version: i64,
     /// The next resend deadline and the current backoff delay.
     resend: Option<(Instant, Duration)>,
-    /// The earliest time at which the next set may be sent.
+    /// The earliest time at which the next assignment update may be sent.
     not_before: Option<Instant>,
-    /// Whether a newer set is waiting to be sent at `not_before`.
+    /// Whether newer assignments are waiting to be sent at `not_before`.
     is_postponed: bool,
 }
 
@@ -35,8 +36,8 @@ impl SetDelivery {
         }
     }
 
-    /// Returns `true` if the announced set should be sent now. A new set that can't be sent yet is
-    /// postponed.
+    /// Returns `true` if this version of the assignments should be sent now. A new version that
+    /// arrives too soon after the last is postponed.
     pub(super) fn handle_announced(&mut self, version: i64, now: Instant) -> bool {
         let is_early = self.not_before.is_some_and(|earliest| now < earliest);
         self.is_postponed = version > self.sent_version && is_early;
@@ -65,7 +66,7 @@ impl SetDelivery {
         true
     }
 
-    /// Cancels any pending send, because there is no longer a set to deliver.
+    /// Cancels any pending send, because there are no longer any new assignments to deliver.
     pub(super) fn cancel_pending(&mut self) {
         self.resend = None;
         self.is_postponed = false;
@@ -75,7 +76,7 @@ impl SetDelivery {
         if self.is_postponed { self.not_before } else { self.not_before.max(Some(self.resend?.0)) }
     }
 
-    /// Waits until a set is due to be sent or resent.
+    /// Waits until the assignments are due to be sent or resent.
     pub(super) async fn wait_until_due(&self) {
         match self.due_at() {
             Some(deadline) => tokio::time::sleep_until(deadline.into()).await,

@@ -31,8 +31,8 @@ pub enum TlsSetupError {
     Quic,
 }
 
-/// Builds a TLS configuration that presents the current link key and accepts any client that proves
-/// possession of an Ed25519 key.
+/// Builds a TLS configuration that presents the gateway's public key and accepts any client that
+/// proves possession of an Ed25519 key.
 pub(super) fn server_config(keys: &Keys) -> Result<rustls::ServerConfig, TlsSetupError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     certified_key(&keys.link_key())?;

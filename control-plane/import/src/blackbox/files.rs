@@ -5,8 +5,8 @@ use crate::file;
 use crate::imported::ImportOutput;
 use std::path::{Path, PathBuf};
 
-/// Reads the files that match a `pattern` referenced by `configuration`. If none match, records an
-/// omission for `entry_name`.
+/// Reads the files that match a `pattern` referenced by `configuration`. If none match, reports the
+/// missing file under `entry_name`.
 pub(super) fn read_matching(
     pattern: &str,
     configuration: &Document,

@@ -79,7 +79,8 @@ impl Operand {
     fn from_json_path(text: &str) -> Option<Self> {
         let is_path_char = |c: char| c.is_ascii_alphanumeric() || "._-[]".contains(c);
         let path = text.strip_prefix("[BODY]").filter(|path| path.starts_with(['.', '[']))?;
-        // Limit the path length, because each segment's guards repeat all preceding segments.
+        // Limit the path length, because the existence check generated for each segment repeats all
+        // preceding segments.
         let mut rest = Some(path)
             .filter(|path| path.len() <= MAX_PATH_BYTES && path.chars().all(is_path_char))?;
 

@@ -56,7 +56,7 @@ fn apply_condition(condition: &str, draft: &mut Draft) -> Option<()> {
     let spec = &mut draft.spec;
     let expect = &mut spec.expect;
     match (spec.kind, left.as_str(), operator, right) {
-        // These conditions are already implied by the check kind.
+        // Nothing to convert, because monitors of this kind already check these Gatus conditions.
         (_, "[CONNECTED]", "==", "true")
         | (_, "[CONNECTED]", "!=", "false")
         | (Kind::Grpc, "[BODY].status", "==", "SERVING")

@@ -47,8 +47,8 @@ pub(super) fn convert(mut suite: Suite) -> Result<Draft, String> {
     Ok(draft)
 }
 
-/// Replaces `[CONTEXT].key` references with values from `context`. Values stored by earlier steps
-/// become flow placeholders.
+/// Replaces `[CONTEXT].key` references with values from `context`. References to values captured by
+/// earlier steps become `{{key}}` placeholders.
 fn substitute_context(text: &str, context: &BTreeMap<String, String>) -> String {
     let mut pieces = text.split(CONTEXT_PREFIX);
     let mut output = pieces.next().unwrap_or_default().to_owned();

@@ -163,7 +163,8 @@ impl<'a> Document<'a> {
         Err(format!("more than {MAX_REFERENCE_HOPS} references lead from one to the next"))
     }
 
-    /// Lists all operations by path, recording an omission for any path that can't be resolved.
+    /// Lists all operations by path. Paths that can't be resolved are skipped and added to the
+    /// import report.
     pub(super) fn operations(self, imported: &mut ImportOutput) -> Vec<Operation<'a>> {
         let mut operations = Vec::new();
         let paths = self

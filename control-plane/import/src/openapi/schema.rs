@@ -7,7 +7,7 @@ use crate::draft::Draft;
 use hyperverge_protocol::schema::Schema;
 use serde_json::Value;
 
-/// Sets `warn.schema`. A schema that can't be converted is reported as an omission, because the
+/// Sets `warn.schema`. A schema that can't be converted is skipped and reported, because the
 /// monitor is still useful without it.
 pub(super) fn attach(
     document: Document<'_>,

@@ -132,11 +132,11 @@ impl ServerSelector {
             .or_else(|| self.pick_best(&declared_servers(operation.path_item)))
     }
 
-    /// Picks the most suitable server.
+    /// Picks the most suitable of the declared servers.
     ///
-    /// A server on the same origin as `--base-url` or the document is preferred. Otherwise, this
-    /// picks the first server that supplies the missing host or path, preferring local servers only
-    /// if that origin is local.
+    /// A server on the same origin as `--base-url` or the document is preferred. Otherwise, the
+    /// first server that provides the missing host or path is used. `localhost` servers are
+    /// preferred only if `--base-url` or the document URL is local too.
     fn pick_best(&self, servers: &[Server]) -> Option<Server> {
         let reference_url = self.override_url.as_ref().or(self.document_url.as_ref());
         let rank = |server: &&Server| {

@@ -31,7 +31,7 @@ pub(super) enum TranslationLoss {
 pub(super) struct SchemaTranslator<'a, 'p> {
     document: Document<'a>,
     support: &'p mut SchemaSupport,
-    /// The loss found by a previous pass over the same schema.
+    /// The kinds of constraint that a previous translation of the same schema had to drop.
     known_loss: TranslationLoss,
     has_formats: bool,
     dropped_formats: usize,
@@ -67,8 +67,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         }
     }
 
-    /// Returns the translated schema, its loss level and a description of each dropped constraint.
-    /// Fails if the schema exceeds the size or depth limit.
+    /// Returns the translated schema, the kinds of constraint that were dropped, and a description
+    /// of each dropped constraint. Fails if the schema exceeds the size or depth limit.
     pub(super) fn translate(
         mut self,
         source: &'a Value,
@@ -89,8 +89,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         Ok((schema, loss, self.omissions.into_iter().collect()))
     }
 
-    /// Translates one schema. `inherited` holds the write-only properties of enclosing schemas that
-    /// describe the same value.
+    /// Translates one schema. `inherited_write_only` holds the write-only properties of enclosing
+    /// schemas that describe the same value.
     fn translate_schema(
         &mut self,
         source: &'a Value,

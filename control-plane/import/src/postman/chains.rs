@@ -68,8 +68,8 @@ fn group_dependent_requests(requests: &[ConvertedRequest]) -> BTreeMap<usize, BT
         chains.entry(find_root(&mut parents, index)).or_default().insert(index);
     }
 
-    // Split any chain that is too long for one flow into a flow for each request that nothing else
-    // depends on.
+    // Split groups that exceed the flow step limit. Each request that no other request depends on
+    // gets its own flow, together with its dependencies.
     let oversized: Vec<usize> = chains
         .extract_if(.., |_, chain| chain.len() > MAX_FLOW_STEPS)
         .flat_map(|(_, chain)| chain)

@@ -113,7 +113,8 @@ pub(crate) fn convert_into(
             Ok(request) => requests.push(request),
             Err(error) => imported.add_omission(&entry.title, error),
         }
-        // A folder's script runs for each of its requests, so only report each omission once.
+        // A folder's script runs for each request in the folder, so report each unsupported
+        // statement only once.
         for (owner, description) in
             script_omissions.into_iter().filter(|omission| reported.insert(omission.clone()))
         {

@@ -14,7 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReconcileScope<'a> {
     pub(super) incidents: Vec<IncidentId>,
-    /// See [`AlertSnapshot`](hyperverge_control_core::paging::AlertSnapshot).
+    /// Passed to the `announced_since` field of
+    /// [`AlertSnapshot`](hyperverge_control_core::paging::AlertSnapshot).
     pub(super) announced_since: Option<Timestamp>,
     pub(super) evidence: BTreeMap<IncidentId, Value>,
     pub(super) public_url: &'a str,
@@ -24,7 +25,7 @@ pub(super) struct ReconcileScope<'a> {
 #[derive(Debug)]
 pub(super) struct AlertPlan {
     changes: AlertChanges,
-    /// The reconciliation marks to delete when the plan is applied.
+    /// The queued reconciliation requests to delete when the plan is applied.
     marks: Vec<StoredMark>,
     /// The latest event number of each affected incident, used to detect concurrent changes.
     last_events: BTreeMap<IncidentId, i64>,
@@ -65,7 +66,7 @@ pub(super) async fn plan_alerts(
 
 impl AlertPlan {
     /// Returns the incidents that this plan covers, which need no further reconciliation in this
-    /// round.
+    /// run.
     pub(super) fn handled_incidents(&self) -> BTreeSet<IncidentId> {
         let marked = self.marks.iter().map(|(_, mark)| mark.incident_id);
         marked.chain(self.changes.migrated_announcements.keys().copied()).collect()

@@ -1,4 +1,4 @@
-//! Announces incidents whose notification intents are due, and reconciles their alerts.
+//! Processes the pending notifications that are due, and reconciles their incidents' alerts.
 
 use super::alerts::{self, ReconcileScope};
 use super::fleet::LazyFleet;
@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The changes written by a transaction, and the number of deliveries it enqueued.
 pub(super) type AnnounceOutcome = (PagingChanges, u64);
 
-/// One correlator round's plan for the pending notification intents.
+/// The plan for processing pending notifications in one run of the correlator.
 pub(super) struct AnnounceRound<'a> {
     organisation_id: OrganisationId,
     public_url: &'a str,
@@ -53,8 +53,8 @@ impl<'a> AnnounceRound<'a> {
         Ok(Self { organisation_id, public_url, now, snapshot, input, plan, deferred })
     }
 
-    /// Writes everything except the deferred parts, replanning if any incidents have changed since
-    /// the snapshot.
+    /// Writes the first batch of the plan, replanning if any incidents have changed since the
+    /// snapshot. Other batches are deferred to later transactions.
     pub(super) async fn write_first_part(
         &mut self,
         tx: &mut Tx,
@@ -75,8 +75,8 @@ impl<'a> AnnounceRound<'a> {
         write_plan(tx, self, &input, plan).await
     }
 
-    /// Writes one deferred part. Incidents that have changed since the snapshot are left for the
-    /// next round.
+    /// Writes one deferred batch of the plan. Incidents that have changed since the snapshot are
+    /// left for the next run.
     pub(super) async fn write_deferred_part(
         &self,
         tx: &mut Tx,

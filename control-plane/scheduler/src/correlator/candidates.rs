@@ -1,7 +1,7 @@
-//! Selects the incidents that a correlator round loads.
+//! Selects the incidents that each run of the correlator loads.
 //!
-//! In a large outage, most incidents are already grouped or are waiting for a parent monitor. These
-//! don't affect decisions about other incidents, so only some of them are loaded.
+//! In a large outage, most incidents are already grouped or are waiting for a monitor that they
+//! depend on. These don't affect decisions about other incidents, so only some of them are loaded.
 
 use crate::limits::{
     MAX_CONTEXT_ROWS, MAX_CORRELATED_INCIDENTS, MAX_CORRELATED_INTENTS, MAX_NON_URGENT_INTENTS,
@@ -14,7 +14,7 @@ use hyperverge_control_store::intents::{self, IntentLimits, PendingIntentRow};
 use hyperverge_control_store::{StoreError, Tx, groups, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Loads the pending notification intents that are relevant at `now`.
+/// Loads the pending notifications that are relevant at `now`.
 pub(super) async fn load_intents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -25,15 +25,16 @@ pub(super) async fn load_intents(
         return Ok(pending);
     }
 
-    // A group must not close while a member's resolution is still pending, so load those intents if
-    // any group could close.
+    // A group must not close while a member's recovery notification is still pending, so load those
+    // notifications if any group could close.
     let may_close_group = !groups::list_ready_to_close(tx, organisation_id, 1).await?.is_empty();
     let limits =
         IntentLimits { urgent: MAX_CORRELATED_INTENTS, non_urgent: MAX_NON_URGENT_INTENTS };
     intents::load_next_batch(tx, organisation_id, may_close_group, now, limits).await
 }
 
-/// Loads the `pending` incidents, plus the open incidents that could affect their notifications.
+/// Loads the incidents in `pending_ids`, plus the open incidents that could affect their
+/// notifications.
 pub(super) async fn load_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -65,8 +66,8 @@ pub(super) async fn load_incidents(
     Ok(loaded)
 }
 
-/// Loads the outages of the monitors' dependencies, skipping dependencies that are already in
-/// `loaded`.
+/// Loads the open outages of the monitors that `loaded_monitors` depend on, skipping dependencies
+/// that are already loaded.
 pub(super) async fn load_parent_outages(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -6,8 +6,8 @@ use hyperverge_control_core::incident::Incident;
 use hyperverge_control_store::{StoreError, Tx, suppressions};
 use std::collections::BTreeSet;
 
-/// Returns the `pending` incidents that resolved without notifying anyone and were suppressed for
-/// their whole duration.
+/// Returns the `pending_incidents` that resolved without notifying anyone and were silenced or in
+/// maintenance for their whole duration.
 pub(super) async fn find_fully_suppressed(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,7 +1,8 @@
-//! Loads a snapshot of what an organisation's agents observe, once per correlator round.
+//! Loads a snapshot of what an organisation's agents observe, once per correlator run.
 //!
 //! For large organisations, only a sample of the monitors is loaded. The sample is enough to
-//! estimate how many monitors are healthy, and to decide whether a full trust check is worthwhile.
+//! estimate how many monitors are healthy, and to decide whether a full scan for unreliable agents
+//! is worthwhile.
 
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;

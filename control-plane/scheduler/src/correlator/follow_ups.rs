@@ -1,5 +1,5 @@
-//! Reconciles the alerts of incidents that were marked after an edit, or because a reminder or
-//! escalation step is due.
+//! Reconciles the alerts of incidents that were queued after a configuration change, or because a
+//! reminder or escalation step is due.
 //!
 //! This task normally runs without a lease, so that escalations don't wait for a crashed process's
 //! lease to expire. It plans without locks, and writes only if the incidents have no newer events.
@@ -16,8 +16,8 @@ use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, groups, states};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Processes the due marks of every organisation, continuing if reconciliation fails for one of
-/// them.
+/// Reconciles the alerts of all incidents that are due, continuing with other organisations if
+/// reconciliation fails.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let mut due = load_due_marks(shared).await?;
     let fully_marked = due.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));

@@ -29,8 +29,8 @@ pub(super) async fn defer_large_groups(
     let mut member_count = 0;
     for (group, incidents) in &changes.to_reconcile {
         let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
-        // New groups are sized on their own, so that other groups don't delay a small group's first
-        // notification.
+        // Apply the size limit to each new group separately, so that other groups don't delay a
+        // small group's first notification.
         let is_new =
             group.is_none_or(|id| changes.new_groups.values().any(|formed| formed.id == id));
         let total = if is_new { members } else { member_count + members };
@@ -52,7 +52,7 @@ pub(super) async fn defer_large_groups(
     Ok(immediate)
 }
 
-/// Removes the incidents for the next `follow_ups` transaction from `marked`, always taking at
+/// Removes and returns the next batch of incidents to reconcile from `queued_ids`, always taking at
 /// least one.
 ///
 /// `group_sizes` maps each incident to the size of its group.

@@ -10,7 +10,8 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, incidents, intents, states};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Incidents that have changed since the snapshot was read, with their current intents.
+/// Incidents that have changed since the snapshot was read, with their current pending
+/// notifications.
 #[derive(Debug, Default)]
 pub(super) struct ChangedIncidents {
     pub(super) incidents: BTreeSet<IncidentId>,
@@ -20,8 +21,8 @@ pub(super) struct ChangedIncidents {
 /// Locks the monitors of the pending incidents selected by `is_included`, and detects changes since
 /// the snapshot.
 ///
-/// The monitors of their groups' lead incidents are also locked, because notifications add events
-/// to the leads.
+/// The monitor of each group's primary incident is also locked, because notifications add events to
+/// that incident.
 pub(super) async fn lock_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -86,7 +87,7 @@ pub(super) async fn refresh_snapshot(
     Ok(())
 }
 
-/// Returns the event number and due time of each intent, grouped by incident ID.
+/// Returns the event number and due time of each pending notification, grouped by incident ID.
 fn group_by_incident<'a>(
     intents: impl Iterator<Item = &'a QueuedIntent>,
 ) -> BTreeMap<IncidentId, BTreeSet<(i64, Timestamp)>> {

@@ -1,17 +1,17 @@
 //! Decides which of an organisation's agents to trust and which notifications to send (steps 5 to 7
 //! in `ARCHITECTURE.md`).
 //!
-//! Only the correlator that holds an organisation's lease processes it. Each round runs three steps
-//! in one transaction:
+//! Only the correlator that holds an organisation's lease processes it. Each run performs three
+//! steps in one transaction:
 //!
 //! 1. `trust` finds agents that report failures for targets that other agents see as healthy. Their
 //!    monitors are re-evaluated before anyone is notified.
-//! 2. `announce` processes the notification intents that are due. `load` reads them, and `lock`
+//! 2. `announce` processes the pending notifications that are due. `load` reads them, and `lock`
 //!    then locks their monitors.
 //! 3. `alerts` reconciles the alerts for those incidents and enqueues the deliveries.
 //!
-//! In a large outage the plan is split, and each of its `LaterParts` repeats steps 2 and 3 in a
-//! separate transaction.
+//! In a large outage the plan is split into `DeferredBatches`, each of which repeats steps 2 and 3
+//! in a separate transaction.
 //!
 //! Locks follow the global order: the lease, then agents, then monitors by ID. While a monitor is
 //! locked, no other transaction can change its incidents.
@@ -53,31 +53,34 @@ use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Minimum and maximum interval between agent trust checks while no notification is due.
+/// Minimum and maximum interval between scans for agents that report false failures, while no
+/// notification is due.
 ///
-/// The interval grows as long as the checks find nothing. Suspicious agents are always checked
+/// The interval grows as long as the scans find nothing. Suspicious agents are always examined
 /// before a notification is sent.
 const TRUST_CHECK_BACKOFF_MS: (TimeDelta, TimeDelta) =
     (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
 
-/// Maximum interval between trust checks in a large organisation, where each check samples a
-/// thousand monitors.
+/// Maximum interval between scans for unreliable agents in a large organisation, where each scan
+/// samples a thousand monitors.
 const SAMPLED_TRUST_CHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(30);
-/// How long a trust check made before the write transaction remains valid.
+/// How long the write transaction may reuse the result of an earlier read-only scan for unreliable
+/// agents.
 const TRUST_PRECHECK_TTL: TimeDelta = TimeDelta::from_secs(2);
 
-/// Correlator state that is kept in memory between rounds.
+/// Correlator state that is kept in memory between runs.
 #[derive(Debug)]
 pub struct Correlator {
     holder: ProcessId,
-    /// The time and validity period of the last trust check, keyed by organisation ID.
+    /// When each organisation was last scanned for unreliable agents, and how long that result
+    /// stays valid.
     last_trust_checks: BTreeMap<OrganisationId, (Timestamp, TimeDelta)>,
-    /// Delay before the next round: the longest that any organisation requested.
+    /// Delay before the next run: the longest that any organisation requested.
     pause: Duration,
 }
 
 impl Correlator {
-    /// Creates a correlator that holds its leases as `holder`.
+    /// Creates a correlator that acquires its leases under `process_id`.
     pub fn new(holder: ProcessId) -> Self {
         Self { holder, last_trust_checks: BTreeMap::new(), pause: Duration::ZERO }
     }
@@ -136,7 +139,7 @@ async fn process_organisation(
     shared.metrics.correlator_duration_seconds.observe(started.elapsed().as_secs_f64());
 
     match result {
-        // The transaction conflicted with another. Retry in the next round.
+        // The transaction conflicted with a concurrent transaction. Retry on the next run.
         Err(error) if error.is_transient() => {
             shared
                 .metrics
@@ -150,8 +153,8 @@ async fn process_organisation(
     }
 }
 
-/// Returns `None` if a round would have nothing to write. Otherwise, returns whether the round must
-/// check agent trust.
+/// Returns `None` if the organisation has no pending work. Otherwise, returns whether its agents
+/// must be checked for false failure reports.
 async fn check_for_work(
     shared: &Shared,
     correlator: &mut Correlator,
@@ -196,11 +199,11 @@ async fn check_for_work(
     Ok(has_changes.then_some(true))
 }
 
-/// Returns how long a trust check at `now` stays valid if it finds nothing, or `None` if
-/// `last_check` is still valid.
+/// Returns the backoff interval to use after scanning for unreliable agents at `now`, or `None` if
+/// no scan is due yet.
 ///
-/// The interval doubles each time, because an agent may fail a few targets for days. The last check
-/// is invalidated if the clock has gone backwards.
+/// The interval doubles each time, because an agent may fail a few targets for days. A scan is
+/// always due if the clock has gone backwards.
 fn next_check_interval(
     last_check: Option<(Timestamp, TimeDelta)>,
     now: Timestamp,
@@ -210,10 +213,10 @@ fn next_check_interval(
     (!(checked_at..checked_at + interval).contains(&now)).then(|| (2 * interval).min(max_interval))
 }
 
-/// Runs one round for an organisation and returns the delay before the next round.
+/// Runs the correlator once for an organisation and returns the delay before the next run.
 ///
-/// Agent trust is re-evaluated if `check_trust` is set. Nothing is written if another process holds
-/// the lease.
+/// Agents are checked for false failure reports if `check_trust` is set. Nothing is written if
+/// another process holds the lease.
 pub async fn correlate_organisation(
     shared: &Shared,
     lease: &Lease,
@@ -278,7 +281,8 @@ pub async fn correlate_organisation(
 
     for part in &round.deferred.batches {
         let mut tx = shared.store.begin().await?;
-        // Stop if another replica has run a round in the meantime, because the plan is then stale.
+        // Stop if another replica has held the lease in the meantime, because the plan is then
+        // stale.
         let renewed = CORRELATOR
             .acquire_organisation_lease(&mut tx, organisation_id, current_lease.holder)
             .await?;
@@ -294,8 +298,8 @@ pub async fn correlate_organisation(
     Ok(pause)
 }
 
-/// Returns the monitors whose incidents have a pending notification or lead a group that contains
-/// such an incident.
+/// Returns the monitors that have a pending notification, plus the monitor of the primary incident
+/// in each of their groups.
 async fn monitors_to_lock(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -308,7 +312,8 @@ async fn monitors_to_lock(
     Ok(monitors)
 }
 
-/// Records metrics and logs newly distrusted agents and regions. Call this after the commit.
+/// Records metrics, and logs the agents and regions newly flagged as unreliable. Call this after
+/// the commit.
 fn report_trust_changes(
     shared: &Shared,
     trust_changes: &TrustChanges,

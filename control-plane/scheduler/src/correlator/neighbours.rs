@@ -11,7 +11,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, target_observations};
 use std::collections::BTreeMap;
 
-/// Counts the monitors exposed to each cause that the candidate incidents have in common.
+/// For each possible root cause that the incidents share, counts the monitors that it could affect.
 pub(super) async fn count_monitors_by_cause(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,6 +1,6 @@
-//! Adds a pause after a slow correlator round.
+//! Adds a pause after a slow correlator run.
 //!
-//! A round holds locks that ingest needs, and without a pause the next round would start
+//! The correlator holds locks that ingest needs, and without a pause it would run again
 //! immediately.
 
 use crate::limits::{MAX_CORRELATOR_PAUSE, MAX_CORRELATOR_PAUSE_WHILE_LAGGING};
@@ -11,9 +11,9 @@ use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, Tx, states};
 use std::time::Duration;
 
-/// Returns how long to pause after a round that took `elapsed`.
+/// Returns how long to pause after a correlator run that took `elapsed`.
 ///
-/// The lease is extended to cover the pause, so that another replica doesn't start the next round
+/// The lease is extended to cover the pause, so that another replica doesn't start the next run
 /// immediately.
 pub async fn reserve_pause(
     tx: &mut Tx,

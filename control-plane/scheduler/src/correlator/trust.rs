@@ -18,7 +18,8 @@ use serde_json::{Value, json};
 /// Maximum age of a result whose IP address is used to identify a target's network.
 const MAX_ADDRESS_AGE: TimeDelta = TimeDelta::from_mins(15);
 
-/// Compares the organisation's agents at `now` and returns any trust changes.
+/// Compares the agents' results to decide which agents should be flagged as unreliable, or cleared,
+/// at `now`.
 ///
 /// Changes suggested by a sample are always verified against all monitors.
 pub(super) async fn update_agent_trust(
@@ -35,16 +36,18 @@ pub(super) async fn update_agent_trust(
         changes = evaluate_snapshot(tx, organisation_id, &mut fleet, now).await?;
     }
     if !changes.plan.is_empty() {
-        // Discard the cached snapshot, because trust changes reset region states.
+        // Discard the cached snapshot, because changing which agents are trusted resets their
+        // region states.
         *lazy_fleet = LazyFleet::default();
     }
     Ok(changes)
 }
 
-/// Checks a sample of a large organisation before the write transaction, to avoid blocking ingest.
+/// Scans a sample of a large organisation's monitors for unreliable agents. This runs before the
+/// write transaction, to avoid blocking ingest.
 ///
-/// Returns the time and the snapshot if no trust changes are needed. Small organisations are
-/// skipped here and checked within the transaction.
+/// Returns the time and the snapshot if nothing needs to change. Small organisations are skipped
+/// here and scanned within the transaction.
 pub(super) async fn precheck_trust(
     store: &Store,
     organisation_id: OrganisationId,
@@ -85,7 +88,7 @@ async fn evaluate_snapshot(
     Ok(evaluate_trust(fleet, now))
 }
 
-/// Stores which agents have lost or regained trust.
+/// Stores which agents have been flagged as unreliable, and which have been cleared.
 pub(super) async fn update_agents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -102,8 +105,8 @@ pub(super) async fn update_agents(
     Ok(())
 }
 
-/// Resets the region states of agents that have regained trust. The monitors must already be
-/// locked, so that the rows read here are current.
+/// Resets the region states of agents that are no longer flagged as unreliable. The monitors must
+/// already be locked, so that the rows read here are current.
 pub(super) async fn reset_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -123,7 +126,7 @@ pub(super) async fn reset_states(
     Ok(())
 }
 
-/// Opens and resolves incidents for distrusted agents and regions.
+/// Opens and resolves incidents for agents and regions whose results are unreliable.
 pub(super) async fn write_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -161,8 +164,8 @@ pub(super) async fn write_incidents(
     Ok(summary)
 }
 
-/// Builds an incident's evidence from the inputs relevant to one subject and the resulting
-/// decision.
+/// Builds the JSON evidence for an incident about an agent or region, containing the relevant
+/// inputs and the resulting decision.
 fn build_evidence(
     changes: &TrustChanges,
     (kind, id): (SubjectKind, &str),

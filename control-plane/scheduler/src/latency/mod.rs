@@ -47,8 +47,8 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     }
 }
 
-/// Updates the baselines of the `due` series. All reads happen before the write transaction, to
-/// keep locks short.
+/// Updates the response time baselines of the given series. All reads happen before the write
+/// transaction, to keep locks short.
 async fn update_baselines(
     shared: &Shared,
     lease: &Lease,

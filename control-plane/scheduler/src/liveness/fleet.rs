@@ -63,8 +63,8 @@ pub(super) async fn run_once(
 /// The stored liveness state of an organisation's agents and regions.
 struct FleetState {
     input: Input,
-    /// IDs of agents and regions that already have an open incident with a different cause. A
-    /// subject can only have one open incident at a time.
+    /// IDs of agents and regions that already have an open incident with a different cause. Each
+    /// can have only one open incident at a time.
     with_other_incident: BTreeSet<String>,
 }
 
@@ -185,7 +185,8 @@ impl PlanContext {
         json!({ "liveness": input, "settings": settings, "left_out": omitted, decision_key: decision })
     }
 
-    /// Applies `condition` to the subject's incident. Returns `true` if the incident changed.
+    /// Opens, updates or resolves an agent's or region's incident, as decided by the `condition`
+    /// callback. Returns `true` if the incident changed.
     async fn update_incident(
         &self,
         tx: &mut Tx,

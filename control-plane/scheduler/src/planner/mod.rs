@@ -98,13 +98,13 @@ pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), PlannerE
 }
 
 impl Planner {
-    /// Creates a planner that holds its leases as `holder`.
+    /// Creates a planner that acquires its leases under `process_id`.
     pub fn new(holder: ProcessId) -> Self {
         Self { holder, last_full_plans: BTreeMap::new() }
     }
 
     /// Plans pending changes for every organisation, if this process holds the lease. Returns the
-    /// number of sets signed.
+    /// number of assignment updates signed for agents.
     pub async fn plan_pending(&mut self, shared: &Shared) -> Result<usize, PlannerError> {
         let mut tx = shared.store.begin().await?;
         let lease = PLANNER.acquire_lease(&mut tx, self.holder).await?;
@@ -210,8 +210,8 @@ async fn plan_all_monitors(
     let count = usize::try_from(count).unwrap_or(usize::MAX);
     let mut renewed_at = clock::monotonic();
     loop {
-        // Renew the lease explicitly, because batches without changes don't. If it expired, another
-        // replica would take over and restart the replan.
+        // Renew the lease here, because `plan_batch` only renews it when it writes changes. If the
+        // lease expired, another replica would take over and restart the replan.
         if renewed_at.elapsed() >= RENEW_LEASE_AFTER {
             if !planner.renew_lease().await? {
                 return Ok(None);

@@ -1,7 +1,8 @@
 //! Debounces the planner while monitors keep changing.
 //!
-//! Every run that signs sets pushes them to all affected agents. A single change is planned
-//! immediately, but later changes in a rapid series are batched so that they reach agents together.
+//! Every run that changes assignments pushes them to all affected agents. A single change is
+//! planned immediately, but later changes in a rapid series are batched so that they reach agents
+//! together.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +12,7 @@ const DELAY_RANGE: (Duration, Duration) = (Duration::from_millis(100), Duration:
 /// Computes the delay before the next planner run.
 #[derive(Debug, Default)]
 pub(super) struct Debouncer {
-    /// When the last run that signed sets finished, and the delay to apply after it.
+    /// When the last run that issued new assignments finished, and the delay to apply after it.
     last_signing: Option<(Instant, Duration)>,
 }
 
@@ -34,7 +35,8 @@ impl Debouncer {
         }
 
         let delay = match self.last_signing {
-            // Sets were also signed very recently, so back off while changes keep arriving.
+            // The previous assignment update was very recent, so back off while changes keep
+            // arriving.
             Some((finished_at, previous_delay))
                 if now.saturating_duration_since(finished_at) < 2 * DELAY_RANGE.1 =>
             {

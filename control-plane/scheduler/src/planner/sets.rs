@@ -1,4 +1,6 @@
-//! Builds and signs an agent's assignment set. Only the parts that contain a change are re-encoded,
+//! Builds and signs the list of monitors assigned to an agent (its assignment set).
+//!
+//! The list is split into parts by monitor ID. Only the parts that contain a change are re-encoded,
 //! encrypted and stored.
 
 use bytes::Bytes;
@@ -49,8 +51,8 @@ pub(super) struct Signer<'a> {
 
 type Hash = [u8; 32];
 
-/// The parts of an assignment set: their boundaries, their hashes, and the payloads of any changed
-/// parts.
+/// An agent's assignments, split into chunks by monitor ID. Holds each chunk's boundaries and hash,
+/// and the payloads of chunks that changed.
 #[derive(Default)]
 struct SetParts {
     layout: Layout,
@@ -59,8 +61,8 @@ struct SetParts {
 }
 
 impl Signer<'_> {
-    /// Signs a new set that reflects the agent's assignments for `changed_monitors`. Returns
-    /// `false` if a newer set is already stored.
+    /// Signs a new version of the agent's assignments, updated for `changed_monitors`. Returns
+    /// `false` if a newer version is already stored.
     pub(super) async fn reissue(
         &self,
         tx: &mut Tx,
@@ -80,8 +82,8 @@ impl Signer<'_> {
             return Err(SetError::TooLarge { agent: agent.id.clone() });
         }
 
-        // Read the active keys before signing, so that a concurrent key rotation triggers another
-        // set.
+        // Read the active keys before signing, so that a concurrent key rotation causes the
+        // assignments to be signed again.
         let active_keys = self.keys.active_fingerprints(KeyKind::Assignment);
         let head = self.sign(agent, &parts, version)?;
         let changed = &parts.changed;
@@ -114,7 +116,7 @@ impl Signer<'_> {
         Ok(parts)
     }
 
-    /// Rebuilds all of the set's parts from scratch.
+    /// Re-encodes all of the agent's assignments from scratch.
     async fn rebuild_parts(&self, tx: &mut Tx, agent: &FleetAgent) -> Result<SetParts, SetError> {
         let mut parts = SetParts::default();
         let assigned = self.load_assignments(tx, agent, MonitorId::nil()..MonitorId::max()).await?;
@@ -151,7 +153,7 @@ impl Signer<'_> {
             .map_err(|source| SetError::AgentId { agent: agent.id.clone(), source })?;
         let region = self.regions.iter().find(|region| region.id == agent.region_id);
         // Base the version on the clock, so that it still increases after restoring a backup that
-        // lacks the latest set.
+        // lacks the latest version.
         let version = self.now.as_millis().max(last_version + 1);
 
         let key = self.keys.assignment_key(&agent.trusted_keys).ok_or(SetError::NoKey)?;
@@ -184,9 +186,10 @@ impl Signer<'_> {
 }
 
 impl SetParts {
-    /// Recovers the parts of a stored set, or returns `None` if they must be rebuilt.
+    /// Recovers the chunk boundaries and hashes from a stored header, or returns `None` if the
+    /// chunks must be rebuilt.
     fn from_head(head: SetHeader) -> Option<Self> {
-        // An `issued_at` of zero marks a set that must be rebuilt.
+        // An `issued_at` of zero means that the stored assignments must be rebuilt.
         let layout = Layout::from_lower_bounds(
             head.first_monitor_ids.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?,
         )?;
@@ -198,7 +201,7 @@ impl SetParts {
         is_complete.then_some(Self { layout, hashes, changed: BTreeMap::new() })
     }
 
-    /// Replaces the contents of `part`, moving assignments beyond `limit` bytes into new parts.
+    /// Replaces the chunk at `part_index`, moving assignments beyond `max_bytes` into new chunks.
     fn replace_part(
         &mut self,
         part: usize,

@@ -23,14 +23,14 @@ pub(super) struct OrganisationPlanner<'a> {
 }
 
 impl OrganisationPlanner<'_> {
-    /// Plans the given monitors and removes `changed` from the queue of unplanned monitors. A
-    /// monitor that changes again in the meantime stays queued.
+    /// Plans the given monitors and removes `changed_monitors` from the planning queue. A monitor
+    /// that changes again in the meantime stays queued.
     ///
-    /// First checks are staggered on the basis that `planned_count` of the organisation's
-    /// `monitor_count` monitors are being planned. No write transaction is opened if nothing needs
-    /// to change.
+    /// `planned_count` (monitors being planned) and `monitor_count` (the organisation's total)
+    /// determine how first checks are staggered. No write transaction is opened if nothing needs to
+    /// change.
     ///
-    /// Returns the number of sets signed, or `None` if the lease was lost.
+    /// Returns the number of assignment updates signed, or `None` if the lease was lost.
     pub(super) async fn plan_batch(
         &self,
         ids: &[MonitorId],
@@ -63,8 +63,8 @@ impl OrganisationPlanner<'_> {
         let group_wait_ms = shared.settings().correlator.group_wait();
         let Some(mut tx) = self.begin_with_lease().await? else { return Ok(None) };
 
-        // Plan again, because slots depend on the current time and starting the transaction may
-        // have blocked.
+        // Plan again, because check schedules depend on the current time and starting the
+        // transaction may have blocked.
         let now = tx.now().await?;
         let plan = plan(input, now);
         write_assignments(&mut tx, organisation_id, &plan, now).await?;
@@ -94,7 +94,7 @@ impl OrganisationPlanner<'_> {
         Ok(Some(signed))
     }
 
-    /// Re-signs the sets of the given agents, each in its own transaction.
+    /// Re-signs the assignments of the given agents, using one transaction per agent.
     pub(super) async fn renew_sets(
         &self,
         agent_ids: Vec<String>,
@@ -206,7 +206,8 @@ async fn write_assignments(
     assignments::assign(tx, organisation_id, &rows.collect::<Vec<_>>()).await
 }
 
-/// Discards a distrusted agent's observations, so that its replacement starts from a clean state.
+/// Discards the region state reported by an unreliable agent, so that its replacement starts from a
+/// clean state.
 async fn discard_distrusted_votes(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -39,8 +39,8 @@ pub(super) enum RecalculationStep {
 #[derive(Debug)]
 pub(super) struct ComputedSegment {
     pub(super) window: Window,
-    /// The time range that `rewrite` covers. With an elevated failure rate, this starts before
-    /// `window`.
+    /// The time range of the history being rewritten. It starts before `window` if earlier checks
+    /// were needed to calculate a failure rate.
     pub(super) rewrite_range: Range<Timestamp>,
     pub(super) rewrite: HistoryRewrite,
     pub(super) outages: Vec<Outage>,
@@ -48,7 +48,8 @@ pub(super) struct ComputedSegment {
     pub(super) latest_revision: Revision,
 }
 
-/// Recalculates a non-empty prefix of `claims`, which must all belong to the same organisation.
+/// Recalculates history for the first monitors in `claims` (at least one). All claims must belong
+/// to the same organisation.
 pub(super) async fn compute_steps(
     shared: &Shared,
     organisation_id: OrganisationId,

@@ -69,7 +69,7 @@ pub(crate) async fn recalculate_batch(
     Ok(if is_upgrade || summary.intents > 0 { Backlog::Urgent } else { Backlog::Deferrable })
 }
 
-/// Recalculates as many of the claims as fit within the run's time budget.
+/// Recalculates history for as many of the claimed monitors as fit within the run's time budget.
 async fn compute_within_budget(
     shared: &Shared,
     claims: &[ClaimedMark],

@@ -29,10 +29,11 @@ pub(super) struct PendingSegment {
     pub(super) stored_verdicts: Vec<VerdictChange>,
 }
 
-/// Selects the next segment for a prefix of `claims`.
+/// Selects the next time range to recalculate for as many of the claimed monitors as fit in one
+/// batch.
 ///
-/// Returns the steps for claims with nothing to recalculate yet, and the segments for the other
-/// claims.
+/// Returns the outcomes for monitors with nothing to recalculate yet, and the segments for the
+/// other monitors.
 pub(super) async fn select_segments(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -66,8 +67,8 @@ pub(super) async fn select_segments(
         let ClaimedMark { monitor_id, mut mark, .. } = claim;
         let mut retained_from = retained_from;
         let is_upgrade = mark.cause == RecomputeCause::Upgrade;
-        // Unless results arrived late, a resolution only depends on the results up to the time of
-        // recovery.
+        // Unless results arrived late, a recovery notification only needs the results up to the
+        // time of recovery.
         let has_all_results = |resolution: &DeferredRecovery| {
             mark.cause == RecomputeCause::StateChange && resolution.ended_at <= complete_through
         };

@@ -152,8 +152,8 @@ impl<'a> IncidentRepairer<'a> {
             .map(drop)
     }
 
-    /// Resolves the open incident and opens a new incident for `next`, which live evaluation then
-    /// takes over.
+    /// Resolves the open incident and opens a new incident for `next_outage`. Live evaluation then
+    /// keeps the new incident up to date.
     async fn split_incident(
         &mut self,
         tx: &mut Tx,

@@ -1,4 +1,4 @@
-//! Requests traceroutes for incidents and signs all traceroute orders.
+//! Requests traceroutes for incidents, and signs all traceroute requests.
 //!
 //! Nothing blocks on this task: a notification includes a traceroute only if it has already
 //! finished.
@@ -36,7 +36,7 @@ impl Worker for Tracer {
     }
 }
 
-/// Requests any traceroutes that incidents are missing, and signs pending orders.
+/// Requests any traceroutes that incidents are missing, and signs pending requests.
 pub async fn run_once(
     shared: &Shared,
     last_examined: &mut LastExamined,

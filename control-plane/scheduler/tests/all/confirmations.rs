@@ -1,4 +1,5 @@
-//! Tests that confirmation orders are signed exactly once, by whichever scheduler runs first.
+//! Tests that confirmation check requests are signed exactly once, by whichever scheduler runs
+//! first.
 
 use bytes::Bytes;
 use hyperverge_control_base::clock;

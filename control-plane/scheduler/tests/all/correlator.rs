@@ -1,5 +1,4 @@
-//! Tests that the correlator turns pending intents into notifications, storing each planned action
-//! exactly once.
+//! Tests that the correlator sends pending notifications, storing each planned action exactly once.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
@@ -153,8 +152,8 @@ async fn group_notifies_each_channel_and_resolves_once() {
         assert_eq!((outbox[2].1.incident_id, updated_group.count), (lead.id, 3));
         assert_eq!(updated_group.title, "3 monitors on the host edge.example");
 
-        // The lead incident resolves first, but the recovery is only notified once all members have
-        // resolved.
+        // The group's first incident resolves first, but no recovery notification is sent until all
+        // members have resolved.
         env.set_failing_regions(&[first], &[]).await;
         env.run_correlator().await;
         assert_eq!(env.outbox().await.len(), 4);

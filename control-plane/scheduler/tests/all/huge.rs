@@ -1,5 +1,5 @@
-//! Tests for outages of around a thousand monitors, which are too large for a single transaction or
-//! round of rechecks.
+//! Tests for outages of around a thousand monitors, which are too large to process in one
+//! transaction or to recheck all at once.
 
 use crate::large::{ALL_REGIONS, add_monitors_on_host};
 use crate::replay::{ApiFixture, json_timestamp};
@@ -17,7 +17,7 @@ use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
-/// Creates the smallest outage that exceeds the `HUGE_OUTAGE_THRESHOLD` threshold.
+/// Creates the smallest outage that exceeds `HUGE_OUTAGE_THRESHOLD`.
 async fn huge_outage(store: Store) -> (MultiRegionFixture, Vec<MonitorId>) {
     let env = MultiRegionFixture::new(store, 3).await;
     let ids = add_monitors_on_host(&env, "edge", HUGE_OUTAGE_THRESHOLD / 3 + 1).await;

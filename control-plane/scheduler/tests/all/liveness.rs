@@ -208,7 +208,7 @@ async fn offline_region_with_open_incident_is_not_counted_again() {
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(opened_count(), 1);
 
-        // Simulate a region that was distrusted before it went offline.
+        // Simulate a region that was flagged as unreliable before it went offline.
         fixture.execute_sql("UPDATE incidents SET cause = 'discredited'", params![]).await;
         let count_events = "SELECT CAST(COUNT(*) AS TEXT) AS answer FROM incident_events";
         let before = fixture.query_string(count_events).await;
@@ -217,7 +217,7 @@ async fn offline_region_with_open_incident_is_not_counted_again() {
         }
         assert_eq!((opened_count(), fixture.query_string(count_events).await), (1, before));
 
-        // Once the distrust incident resolves, an offline incident is opened.
+        // Once the incident for unreliable results is resolved, an offline incident is opened.
         fixture.execute_sql("UPDATE incidents SET resolved_at = 1", params![]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(opened_count(), 2);

@@ -1,4 +1,5 @@
-//! Tests for on-call actions on incidents, and for the accuracy of follow-up forecasts.
+//! Tests for acknowledging, silencing and resolving incidents, and for predicting their next
+//! escalation or reminder.
 
 use crate::follow_ups::fixture_with_escalation;
 use crate::replay::{ApiFixture, json_timestamp};

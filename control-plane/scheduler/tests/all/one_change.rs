@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 
 const MONITOR_COUNT: usize = 2_000;
 
-/// Returns the encrypted parts of the agent's set. Rewriting a part always changes its ciphertext.
+/// Returns the encrypted chunks of the agent's assignment list. Rewriting a chunk always changes
+/// its ciphertext.
 async fn stored_parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
     const SQL: &str = "SELECT part, sealed_payload FROM assignment_set_parts";
     let mut tx = fixture.shared.store.read().await.unwrap();
@@ -22,13 +23,13 @@ async fn stored_parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
     rows.iter().map(|row| (row.get("part").unwrap(), row.get("sealed_payload").unwrap())).collect()
 }
 
-/// Returns the indices of the parts that differ between two snapshots.
+/// Returns the indices of the assignment chunks that differ between two snapshots.
 fn rewritten_parts(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8>>) -> Vec<i64> {
     let changed = after.iter().filter(|(part, bytes)| before.get(part) != Some(*bytes));
     changed.map(|(part, _)| *part).collect()
 }
 
-/// Returns the revision of each monitor in the agent's set.
+/// Returns the revision of each monitor assigned to the agent.
 async fn assigned_revisions(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     let keys = &fixture.shared.keys;
     let organisation = fixture.organisation;

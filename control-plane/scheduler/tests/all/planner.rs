@@ -33,7 +33,8 @@ async fn latest_set(fixture: &Fixture) -> StoredSet {
     .unwrap()
 }
 
-/// Verifies and decodes a set as an agent would, checking the signature and then the part hashes.
+/// Verifies and decodes signed assignments as an agent would, checking the signature and then each
+/// chunk's hash.
 fn verify_set(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
     let signed = wire::Envelope::decode(Bytes::from(set.envelope.clone())).unwrap();
     let key = fixture.shared.keys.enrolment_keys().assignment;

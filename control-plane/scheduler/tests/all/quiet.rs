@@ -218,8 +218,8 @@ async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
     .await;
 }
 
-/// Checks the notifications when only the lead of a low-priority group reaches quorum. The other
-/// member recovers either before or after the lead.
+/// Checks the notifications when two single-region failures are grouped and only the group's
+/// primary monitor then goes down. The other monitor recovers either first or last.
 async fn check_lead_alerting_alone(store: Store, member_recovers_first: bool) {
     let mut env = setup_with_local_route(store).await;
     let first = env.create_monitor("one", "edge.example", json!({})).await;

@@ -175,7 +175,8 @@ async fn group_sends_one_scope_update_for_all_members() {
             (&ids[1..2], ALL_REGIONS, &["hook widened a"]),
             (&ids[2..], ALL_REGIONS, &[]),
             (&ids[2..], &[0], &[]),
-            // While other members are down, only the lead failing again triggers a notification.
+            // While other monitors in the group are down, a repeat failure triggers a notification
+            // only for the group's primary monitor.
             (&ids[2..], &[0, 1], &[]),
             (&ids[..1], &[0], &[]),
             (&ids[..1], &[0, 1], &["hook widened a"]),

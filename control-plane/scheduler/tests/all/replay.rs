@@ -105,7 +105,7 @@ impl ApiFixture {
             "{notified_text}"
         );
 
-        // The member's failure and recovery were both notified through the lead incident.
+        // Both the failure and the recovery were notified as part of the group's primary incident.
         let deliveries = explanation["deliveries"].as_array().unwrap();
         assert!(
             deliveries.iter().all(|delivery| delivery["through"] == json!(lead)),
@@ -170,8 +170,8 @@ impl ApiFixture {
         for incident in self.env.incidents().await {
             let explanation = self.explain(incident.id).await;
             for decision in explanation["decisions"].as_array().unwrap() {
-                // Skip messages that weren't caused by an announcement, because they have no plan
-                // to replay.
+                // Skip notification events that were stored without a plan, because there is
+                // nothing to replay.
                 let input = &decision["input"];
                 if input["channels"].is_null() || !input["plan"].is_null() {
                     assert_eq!(
@@ -281,7 +281,7 @@ async fn grouping_decisions_are_reproducible() {
         env.advance_one_minute().await;
         env.run_correlator().await;
 
-        // The lead recovers before the other members.
+        // The group's primary monitor recovers before the other members.
         env.set_failing_regions(&[lead], &[]).await;
         env.run_correlator().await;
         env.set_failing_regions(&[member, late_member], &[]).await;
@@ -289,8 +289,8 @@ async fn grouping_decisions_are_reproducible() {
         api.env.deliver_all().await;
         api.assert_group_is_explained([lead, member, late_member]).await;
 
-        // An incident that was notified on its own becomes the lead for others that start at about
-        // the same time.
+        // An incident that has already been notified becomes the primary incident of a group when
+        // others start at about the same time.
         let env = &mut api.env;
         let first = env.create_monitor("first", "host.example", json!({})).await;
         env.set_failing_regions(&[first], &[0]).await;
@@ -462,7 +462,7 @@ async fn trust_loss_and_recovery_are_reproducible() {
         let mut api = ApiFixture::new(store, 3).await;
         let mut tx = api.env.begin().await;
         let mut ids = Vec::new();
-        // Create more monitors than fit in an incident's evidence.
+        // Create more monitors than can be listed in an incident's stored evidence.
         for number in 0..210 {
             let host = format!("www.site-{number}.example");
             ids.push(

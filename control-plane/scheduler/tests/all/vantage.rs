@@ -58,7 +58,7 @@ async fn failures_from_single_agent_open_agent_incident() {
         assert_eq!(outbox.len(), 1, "{outbox:?}");
         assert_eq!((outbox[0].0.as_str(), outbox[0].1.subject.kind.as_str()), ("fleet", "agent"));
 
-        // Once the agent agrees with the others, it regains its vote and its incident resolves.
+        // Once the agent agrees with the others, its results count again and its incident resolves.
         env.set_failing_regions(&ids, &[]).await;
         let mut tx = env.begin().await;
         let backdate = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
@@ -76,8 +76,8 @@ async fn failures_from_single_agent_open_agent_incident() {
     .await;
 }
 
-/// Makes the second region's agent distrusted by having it alone fail five unrelated monitors with
-/// a quorum of one. Returns the monitor IDs.
+/// Gets the second region's agent flagged as unreliable, by making it the only agent to report
+/// failures for five unrelated monitors (each with a quorum of one). Returns the monitor IDs.
 async fn distrust_second_agent(env: &mut MultiRegionFixture) -> Vec<MonitorId> {
     let mut ids = Vec::new();
     for number in 0..5 {

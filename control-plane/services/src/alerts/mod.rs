@@ -1,4 +1,4 @@
-//! Loads the state needed to reconcile alerts, for both the correlator and follow-up forecasts.
+//! Loads the state needed to reconcile alerts, and to predict upcoming escalations and reminders.
 
 mod subjects;
 
@@ -17,8 +17,8 @@ use std::ops::Range;
 
 pub use subjects::{load_affected_monitors, load_monitor_facts};
 
-/// An alert snapshot, the reconciliation marks that it covers, and the organisation's channels and
-/// routes.
+/// An alert snapshot, the queued reconciliation requests that it covers, and the organisation's
+/// channels and routes.
 pub type LoadedAlerts = (AlertSnapshot, Vec<StoredMark>, RecipientResolver);
 
 /// Loads the given incidents and all incidents that share a group or an alert with them.
@@ -49,7 +49,7 @@ pub fn load_alerts(
 
 /// Transitively loads the incidents with their groups and alerts.
 ///
-/// Each reconciliation mark is read before the data it refers to.
+/// Each queued reconciliation request is read before the data it refers to.
 async fn load_related(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Loads the details of incident subjects that are needed to route and compose notifications.
+//! Loads the details of affected monitors that are needed to route and compose notifications.
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};

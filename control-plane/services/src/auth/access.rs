@@ -78,7 +78,7 @@ impl AccessTokens {
         Self { keys, validation }
     }
 
-    /// Issues a token for a signed-in user. `now_ms` is the wall-clock time.
+    /// Issues a token for a signed-in user. `now` must be the wall-clock time.
     pub fn issue(
         &self,
         organisation: OrganisationId,

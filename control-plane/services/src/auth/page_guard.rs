@@ -1,4 +1,5 @@
-//! Verifies status page passwords, and the passes issued to visitors who have entered one.
+//! Verifies status page passwords, and the access tokens ("passes") issued to visitors who have
+//! entered the password.
 //!
 //! Attempts are rate limited per page and network, so they can't lock out other visitors. Passwords
 //! are hashed one at a time, in a separate queue from sign-ins. Once a page's password has been
@@ -102,14 +103,15 @@ impl PageGuard {
     }
 }
 
-/// Issues a pass that grants access to the page until `expires_at`, or until its password changes.
+/// Issues a token that grants access to a status page until `expires_at`, or until the page's
+/// password changes.
 pub fn issue_pass(keys: &Keys, stored: &PagePassword, expires_at: Timestamp) -> String {
     BASE64_URL_SAFE_NO_PAD.encode(
         keys.encrypt(encryption_context(stored).as_bytes(), &expires_at.as_millis().to_be_bytes()),
     )
 }
 
-/// Returns `true` if `token` is an unexpired pass for the page's current password.
+/// Returns `true` if `token` has not expired and was issued for the page's current password.
 pub fn is_valid_pass(keys: &Keys, stored: &PagePassword, token: &str, now: Timestamp) -> bool {
     let ciphertext = BASE64_URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
     let plaintext =

@@ -83,7 +83,7 @@ impl Passwords {
         task.await.map_err(PasswordError::Interrupted)?
     }
 
-    /// Returns `true` if `password` matches the `stored` hash. Without a stored hash, takes just as
+    /// Returns `true` if `password` matches `stored_hash`. Without a stored hash, takes just as
     /// long and returns `false`.
     pub async fn verify(
         &self,

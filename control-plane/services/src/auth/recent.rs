@@ -29,7 +29,7 @@ impl Default for RecentPasswords {
 }
 
 impl RecentPasswords {
-    /// Returns the digest of `password` for the account whose password hash is `stored`.
+    /// Returns the digest of `password` for the account whose password hash is `stored_hash`.
     pub fn digest(&self, stored: &str, password: &str) -> Digest {
         let mut mac =
             Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC takes a key of any length");

@@ -17,9 +17,9 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConfirmationStats {
     pub requested: u64,
-    /// Number of confirmation rounds that were skipped, keyed by reason.
+    /// Number of times that confirmation checks were skipped, keyed by reason.
     pub skipped: BTreeMap<&'static str, u64>,
-    /// Number of rounds that have received all of their results.
+    /// Number of confirmation requests that have received results from all regions.
     pub completed: u64,
 }
 
@@ -55,8 +55,8 @@ pub async fn request_checks(
         .filter(|monitor| budget.has_capacity(&monitor.snapshot.monitor, &monitor.changes));
     let within_budget: Vec<MonitorId> =
         within_budget.map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
-    // Only take the lock if a check may be requested. In a large outage, the budget is usually
-    // exhausted.
+    // Only take the lock if a check may be requested. In a large outage, the rate limits have
+    // usually been reached already.
     if !within_budget.is_empty() {
         organisations::lock(tx, organisation_id).await?;
         budget = load_budget(tx, organisation_id, now).await?;
@@ -78,7 +78,8 @@ pub async fn request_checks(
     Ok(stats)
 }
 
-/// Loads a budget in which only the counts of recent confirmations are filled in.
+/// Loads the counts of recent confirmation checks, which the rate limits apply to. The budget's
+/// other fields are left empty.
 pub(super) async fn load_budget(
     tx: &mut Tx,
     organisation_id: OrganisationId,

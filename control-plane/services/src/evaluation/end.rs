@@ -18,7 +18,8 @@ use std::collections::BTreeMap;
 /// Resets the monitor's verdict and region states, and resolves its incidents.
 ///
 /// Call this in the transaction that changes the monitor, and before removing a deleted monitor's
-/// row. After the commit, wake the correlator if [`EvaluationSummary::intents`] is non-zero.
+/// row. After the commit, wake the correlator if [`EvaluationSummary::queued_notifications`] is
+/// non-zero.
 pub async fn reset_monitor(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,5 @@
-//! Resolves a flapping incident before its settling period has elapsed.
+//! Lets a user resolve a flapping incident without waiting for the monitor to stay up for the usual
+//! period.
 
 use super::{EvaluationSummary, LoadedMonitor, apply, load};
 use futures_util::future::BoxFuture;
@@ -25,8 +26,8 @@ pub fn resolve_flapping<'a>(
         let mut monitors = load(tx, organisation_id, locked).await?;
         let now = tx.now().await?;
 
-        // The incident must be the monitor's active one. A warning is inactive while the monitor
-        // has an open outage.
+        // Only the monitor's active incident can be resolved. While a monitor has an open outage,
+        // that outage is active and any earlier warning is not.
         let has_incident = |loaded: &&mut LoadedMonitor| {
             loaded.incident.as_ref().is_some_and(|active| active.id == incident.id)
         };

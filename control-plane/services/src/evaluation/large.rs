@@ -54,7 +54,8 @@ impl OutageSize {
         }
     }
 
-    /// Returns the time until which the monitor can skip evaluation, or zero if it can't.
+    /// Returns the time until which the monitor can skip evaluation, or the Unix epoch if it can't
+    /// be skipped.
     pub(super) fn unchanged_until(&self, monitor: &LoadedMonitor, now: Timestamp) -> Timestamp {
         match self {
             Self::Small => Timestamp::UNIX_EPOCH,

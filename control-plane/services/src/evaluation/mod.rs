@@ -67,8 +67,8 @@ pub fn evaluate_locked(
     })
 }
 
-/// Like [`evaluate`], but also requests any rechecks that are due and returns how many rounds were
-/// requested.
+/// Like [`evaluate`], but also asks agents to recheck the monitors that are due for it, and returns
+/// the number of rechecks requested.
 ///
 /// Monitors locked by another transaction are skipped and remain due.
 pub fn evaluate_and_recheck(

@@ -11,9 +11,9 @@ use hyperverge_logging::info;
 pub struct EvaluationSummary {
     /// The scope of each newly opened incident.
     pub opened: Vec<Scope>,
-    /// Scopes that open incidents reached for the first time.
+    /// The scopes (local, regional or global) that open incidents spread to for the first time.
     pub reached_scopes: Vec<Scope>,
-    /// Number of notification intents created for the correlator to process.
+    /// Number of pending notifications created for the correlator to process.
     pub intents: usize,
     /// Number of verdicts that changed.
     pub changed_verdicts: usize,

@@ -101,7 +101,7 @@ pub fn outcome(outcome: Outcome) -> &'static str {
     }
 }
 
-/// Returns the label value for the reason a slot was missed.
+/// Returns the label value for the reason a scheduled check was missed.
 pub fn missed_reason(reason: MissedReason) -> &'static str {
     match reason {
         MissedReason::Unspecified => "unspecified",
@@ -161,7 +161,8 @@ pub(super) fn causes() -> Vec<String> {
     variant_labels(CauseKind::VARIANTS, CauseKind::as_str).collect()
 }
 
-/// Returns the kinds of subject that can be distrusted: agents and regions, but not monitors.
+/// Returns the label values for what can be flagged as unreliable: agents and regions, but not
+/// monitors.
 pub(super) fn distrust_subjects() -> Vec<String> {
     [SubjectKind::Agent, SubjectKind::Region].map(|kind| kind.as_str().to_owned()).into()
 }

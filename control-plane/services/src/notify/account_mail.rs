@@ -51,7 +51,7 @@ pub fn spawn_account_email(shared: &Arc<Shared>, email: AccountEmail) {
     });
 }
 
-/// Sends an email, returning an error message if the server doesn't accept it.
+/// Sends an email, returning an error if the server doesn't accept it.
 pub async fn send_account_email(
     settings: &Settings,
     roots: Arc<Roots>,

@@ -85,7 +85,8 @@ async fn poll_receipt(
     }
 }
 
-/// Sends a request that isn't an outbox delivery, so it needs no receipt or message reference.
+/// Sends a one-off request, without polling for a delivery receipt or storing the provider's
+/// message ID.
 pub(super) async fn send(
     connector: &Connector,
     channel: &DecryptedChannel,

@@ -30,7 +30,8 @@ pub(super) struct Outcome {
     pub(super) reference: Option<Value>,
 }
 
-/// What happens next to a delivery and when that was stored, or `None` if its lease was lost.
+/// The update applied to a delivery and the time it was stored, or `None` if this process lost the
+/// delivery's lease.
 pub(super) type RecordedOutcome = Option<(DeliveryUpdate, Timestamp)>;
 
 /// Batches attempt results into shared transactions.

@@ -44,7 +44,7 @@ impl SendProgress {
         }
     }
 
-    /// Records the private address, if `error` means that the egress policy blocked one.
+    /// If `error` means that the egress policy blocked a private IP address, records that address.
     pub(super) fn record_connect_error(&self, error: &ConnectError) {
         if let ConnectError::Blocked(EgressViolation::NotPublic(address)) = error {
             self.blocked_address.get_or_init(|| *address);

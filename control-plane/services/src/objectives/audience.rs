@@ -17,7 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Audience<'a> {
     recipients: &'a RecipientResolver,
     channels: BTreeSet<ChannelId>,
-    /// Channels that were notified of an outage that did not reach the whole audience.
+    /// Channels that were notified of an outage that some of the SLO's other channels were not
+    /// notified of.
     notified_channels: BTreeSet<ChannelId>,
 }
 
@@ -41,8 +42,8 @@ impl<'a> Audience<'a> {
         }
     }
 
-    /// Returns a single-channel audience for each channel that was notified of an outage that other
-    /// channels missed.
+    /// Returns a separate `Audience` for each channel that received an outage alert that some of
+    /// the other channels didn't receive.
     pub fn split_notified_channels(&self) -> Vec<(ChannelId, Self)> {
         let single_channel = |id: &ChannelId| {
             (*id, Self { channels: [*id].into(), notified_channels: BTreeSet::new(), ..*self })

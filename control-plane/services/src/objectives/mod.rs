@@ -15,9 +15,10 @@ use hyperverge_control_store::slow_days::SlowDayKey;
 use hyperverge_control_store::{Store, StoreError, suppressions, uptime_history};
 use std::ops::Range;
 
-/// Loads the combined history of an SLO's `members` within `range`.
+/// Loads the combined history of an SLO's monitors (`members`) within `range`.
 ///
-/// If `audience` is `None`, the returned history does not trigger alerts.
+/// `audience` holds the channels that receive the SLO's alerts. If it is `None`, the returned
+/// history does not trigger alerts.
 pub async fn load_history(
     store: &Store,
     organisation: OrganisationId,

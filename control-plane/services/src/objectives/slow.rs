@@ -31,7 +31,8 @@ pub(super) async fn load_timeline(
 
     let mut cached = slow_days::load(&mut tx, key, &days).await?;
     let mut counts = slow_days::check_counts(&mut tx, key, &days).await?;
-    // Include today even if it has no checks yet, because yesterday's last checks carry over.
+    // Include today even if it has no checks yet, because the state from yesterday's last checks
+    // continues past midnight.
     if days.contains(&day_of(now)) {
         counts.entry(day_of(now)).or_default();
     }

@@ -26,7 +26,8 @@ pub struct Report {
     /// Reports with more than 2,000 monitors omit the last few hours of checks. Uptime, SLOs and
     /// outages always cover the whole period.
     pub(super) checks_until: Option<ApiTimestamp>,
-    /// Only shown in the HTML page, so that the data for a past period is reproducible.
+    /// When the report was generated. Shown only in the HTML page, so that the JSON for a past
+    /// period is reproducible.
     #[serde(skip)]
     pub(super) created_at: ApiTimestamp,
     pub(super) total: ReportStats,

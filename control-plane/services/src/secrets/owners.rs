@@ -46,10 +46,11 @@ pub async fn propagate_to_owners(
     Ok(())
 }
 
-/// Validates one owner, or stores its new revision if `should_write` is set.
+/// Validates one monitor or channel that uses the secret, or stores its new revision if
+/// `should_write` is set.
 ///
-/// Skips the owner if its other secrets can't be decrypted because their key was lost. It is
-/// updated when a user re-enters those secrets.
+/// The monitor or channel is skipped if its other secrets can't be decrypted because their key was
+/// lost. It is updated when a user re-enters those secrets.
 async fn propagate_to_owner(
     tx: &mut Tx,
     keys: &Keys,

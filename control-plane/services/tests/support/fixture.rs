@@ -173,8 +173,8 @@ impl Fixture {
         self.insert_deliveries(channel, notice, false).await
     }
 
-    /// Queues a notice with rate limiting, as the correlator does for human recipients, so that
-    /// bursts are summarised.
+    /// Queues a notification with the rate limit that applies to human recipients, so that a burst
+    /// is merged into a summary.
     pub(crate) async fn enqueue_rate_limited(&self, channel: ChannelId, notice: &Notice) {
         self.insert_deliveries(channel, notice, true).await;
     }

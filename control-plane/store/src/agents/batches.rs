@@ -1,4 +1,5 @@
-//! Locks the spool lanes of many agents at once, and advances them as batches are stored.
+//! Stores result batches from many agents at once, locking and advancing each agent's batch
+//! counters.
 
 use super::{AgentState, Batch};
 use crate::{Row, StoreError, Tx, encode_json_bytes, encode_json_rows, encode_json_uuid};
@@ -8,14 +9,15 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// An agent's spool lane, locked until the transaction commits.
+/// The state of one of an agent's upload queues (live or backlog), locked until the transaction
+/// commits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LockedLane {
     pub organisation_id: OrganisationId,
     pub next_number: i64,
-    /// The state of the agent that owns the lane.
+    /// The state of the agent that owns the upload queue.
     pub state: AgentState,
-    /// Version of the last assignment set that changed the agent's assignments.
+    /// The version in which the agent's assignments last changed, ignoring renewals.
     pub content_version: Option<i64>,
     /// ID of the agent's latest session.
     pub session_id: Option<AgentSessionId>,
@@ -34,7 +36,7 @@ macro_rules! lanes {
     };
 }
 
-/// Locks the given agents and their lanes. Every replica locks in the same order, to avoid
+/// Locks the given agents and their batch counters. Every replica locks in the same order, to avoid
 /// deadlocks.
 pub async fn lock_lanes(
     tx: &mut Tx,
@@ -54,10 +56,10 @@ pub async fn lock_lanes(
     tx.fetch_all(sql, params![agent_ids]).await?.iter().map(parse_row).collect()
 }
 
-/// Stores one batch per agent and advances each lane. Each entry is an organisation ID, an agent ID
-/// and a batch.
+/// Stores one result batch per agent and increments the expected batch numbers. Each entry is an
+/// organisation ID, an agent ID and a batch.
 ///
-/// Fails with a conflict if a lane expects a different batch number.
+/// Fails with a conflict if a batch doesn't have the expected number.
 pub async fn insert_batches(
     tx: &mut Tx,
     batches: &[(OrganisationId, &str, Batch)],

@@ -1,12 +1,12 @@
-//! Tracks the next expected batch number for each agent and spool lane, and the batches already
-//! stored.
+//! Tracks the batches already stored, and the next expected batch number for each of an agent's
+//! upload queues (the live and backlog lanes).
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
 
-/// The number of the next batch that a lane expects.
+/// The number of the next batch expected from one of an agent's upload queues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LaneCursor {
     /// Numeric value of the protobuf `Lane` enum: 1 for live and 2 for backlog.
@@ -29,7 +29,7 @@ pub struct Batch {
     pub complete_through: Option<Timestamp>,
 }
 
-/// Returns the next expected batch number for each of the agent's lanes.
+/// Returns the next expected batch number for each of the agent's upload queues.
 pub async fn lane_cursors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -43,7 +43,8 @@ pub async fn lane_cursors(
         .collect()
 }
 
-/// Advances a lane's next batch number to `number`. The number never decreases.
+/// Advances the next expected batch number of an agent's upload queue to `number`. The number never
+/// decreases.
 pub async fn advance_lane(
     tx: &mut Tx,
     organisation_id: OrganisationId,

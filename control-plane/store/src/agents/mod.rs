@@ -85,7 +85,7 @@ pub struct Agent {
     pub wall_skew_ms: Option<TimeDelta>,
     /// The time up to which the agent has reported all results.
     pub complete_through: Option<Timestamp>,
-    /// Version of the assignment set that the agent reports it is running.
+    /// Version of the assignments that the agent reports it is running.
     pub accepted_version: Option<i64>,
     pub lost_at: Option<Timestamp>,
     /// The enrolment token that the agent used most recently.
@@ -119,7 +119,8 @@ pub struct NewAgent<'a> {
     pub version: &'a str,
 }
 
-/// Enrols an agent, creates its two spool lanes and records that its region has had an agent.
+/// Enrols an agent, initialises the batch counters for its live and backlog uploads, and records
+/// that its region has had an agent.
 ///
 /// Returns [`StoreError::Conflict`] if the key is already enrolled.
 pub async fn enroll(tx: &mut Tx, agent: &NewAgent<'_>, now: Timestamp) -> Result<(), StoreError> {
@@ -156,7 +157,7 @@ pub async fn find(tx: &mut Tx, id: &str) -> Result<Option<Agent>, StoreError> {
     tx.fetch_optional(SQL, params![id]).await?.as_ref().map(agent_from_row).transpose()
 }
 
-/// Returns a page of an organisation's agents, sorted by ID and starting after the ID `after`.
+/// Returns a page of an organisation's agents, sorted by ID and starting after `after_id`.
 pub async fn list(
     tx: &mut Tx,
     organisation_id: OrganisationId,

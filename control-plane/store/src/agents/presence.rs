@@ -131,7 +131,7 @@ pub async fn list_heartbeats(
         .collect()
 }
 
-/// Marks the given agents as distrusted, starting at `now`.
+/// Marks the given agents as faulty, so that their results are ignored from `now`.
 pub async fn mark_distrusted(
     tx: &mut Tx,
     organisation_id: OrganisationId,

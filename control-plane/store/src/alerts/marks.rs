@@ -1,7 +1,7 @@
-//! Marks incidents whose alerts need reconciling, which avoids polling all open incidents.
+//! Queues requests to reconcile an incident's alerts, which avoids polling all open incidents.
 //!
-//! Marks are immutable. Reconciliation deletes only the marks that it read before loading the
-//! incident state, so a concurrently added mark is never lost.
+//! Requests (rows of `alert_marks`) are immutable. Reconciliation deletes only the requests that it
+//! read before loading the incident state, so a concurrently added request is never lost.
 
 use crate::limits::MAX_GROUP_UPDATE_DELAY;
 use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, states};
@@ -36,7 +36,7 @@ pub async fn insert(
         .map(drop)
 }
 
-/// Marks all open incidents for reconciliation by inserting a single wildcard mark.
+/// Requests alert reconciliation for all open incidents, by inserting a single wildcard row.
 ///
 /// Call this after changing a channel, route, suppression or SLO.
 pub async fn mark_all_open(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
@@ -62,8 +62,8 @@ pub async fn mark_monitor(
         .map(drop)
 }
 
-/// Replaces the wildcard marks from [`mark_all_open`] with one mark per incident group or ungrouped
-/// incident.
+/// Replaces the wildcard rows from [`enqueue_open_incidents`] with one reconciliation request per
+/// incident group or ungrouped incident.
 pub async fn expand_wildcards(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -79,10 +79,11 @@ pub async fn expand_wildcards(
     tx.execute(INSERT_PER_LEAD, params![organisation_id, clock::new_id::<Uuid>()]).await.map(drop)
 }
 
-/// Returns the `(organisation ID, incident ID)` pairs that need reconciling at `now`.
+/// Returns the `(organisation ID, incident ID)` pairs whose alerts need reconciling at `now`.
 ///
-/// This includes incidents with a due mark and incidents announced by an older release. Scheduled
-/// marks, such as escalation steps, come first.
+/// This includes incidents with a reconciliation request that is due, and incidents whose
+/// notifications were sent by an older release. Scheduled requests, such as escalation steps, come
+/// first.
 ///
 /// While a result backlog is being ingested, updates to groups that have already paged are
 /// deferred, so that one pass covers more changes.
@@ -111,7 +112,7 @@ pub async fn list_due(
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("incident_id")?))).collect()
 }
 
-/// Returns the reconciliation marks for the given incidents.
+/// Returns the queued reconciliation requests for the given incidents.
 pub async fn list_for_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -121,7 +122,7 @@ pub async fn list_for_incidents(
     tx.fetch_as(sql, params![organisation_id, incident_ids.to_vec()], mark_from_row).await
 }
 
-/// Returns the marks created by changes to incidents in the given groups.
+/// Returns the reconciliation requests created by changes to incidents in the given groups.
 pub async fn list_for_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -19,8 +19,8 @@ use std::collections::BTreeMap;
 /// Maximum number of rows written per statement.
 const UPSERT_BATCH_SIZE: usize = 5_000;
 
-/// Returns the alert memberships of the given incidents. If an incident is the lead of an open
-/// alert, that alert's other members are included.
+/// Returns the alerts that each of the given incidents belongs to. For the primary incident of an
+/// open alert, that alert's other incidents are included too.
 pub async fn load_members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -80,7 +80,7 @@ pub async fn upsert_members(
     Ok(())
 }
 
-/// Summarises the deliveries of each alert whose lead incident is in `lead_ids`.
+/// Summarises the deliveries of each alert whose primary incident is in `primary_incident_ids`.
 ///
 /// Reminders cancelled by an acknowledgement are ignored, so that they become due again if the
 /// acknowledgement is undone.

@@ -45,7 +45,7 @@ pub async fn load_delivery_statuses(
     Ok(statuses)
 }
 
-/// Returns the incidents in `lead_ids` that have deliveries but no accepted delivery.
+/// Returns the incidents in `incident_ids` that have deliveries, none of which was accepted.
 pub async fn find_undelivered(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
-/// Inserts assignments, resuming any ended assignment that has the same first slot.
+/// Inserts assignments. An ended assignment with the same `first_slot` is resumed instead.
 ///
 /// Returns [`StoreError::Conflict`] if a monitor is already assigned in the same region.
 pub async fn assign(

@@ -28,6 +28,7 @@ pub struct FleetAgent {
     pub complete_through: Option<Timestamp>,
     pub distrusted: bool,
     pub version: String,
+    /// When the agent's warm-up period after connecting ends.
     pub settled_at: Option<Timestamp>,
     /// Whether the agent has announced that it is shutting down.
     pub has_left: bool,

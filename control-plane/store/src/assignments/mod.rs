@@ -45,11 +45,11 @@ pub struct Assignment {
     pub first_slot: i64,
     pub anchor_ms: Timestamp,
     pub interval_ms: TimeDelta,
-    /// When the first check is due, if that is later than the start of its slot.
+    /// When the first check is due, if that is later than its regular time in the schedule.
     pub first_due_ms: Option<Timestamp>,
     pub assigned_at: Timestamp,
     pub ended_at: Option<Timestamp>,
-    /// Index of the last slot to check. Set once the assignment has ended.
+    /// Index in the schedule of the last check to run. Set once the assignment has ended.
     pub last_slot: Option<i64>,
     /// The time up to which the previous agent had reported results, if it checked the same
     /// revision.
@@ -106,7 +106,7 @@ pub async fn list_current(
 }
 
 /// Returns the most recently ended assignment for each monitor and region that is currently
-/// unassigned, so that the next assignment can continue from its last slot.
+/// unassigned, so that the next assignment can continue the schedule where it stopped.
 pub async fn list_latest_ended(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -62,7 +62,7 @@ pub async fn load_monitors(
         .collect()
 }
 
-/// Returns up to `limit` monitor IDs greater than `after`, including deleted monitors that are
+/// Returns up to `limit` monitor IDs greater than `after_id`, including deleted monitors that are
 /// still assigned.
 pub async fn list_monitor_ids(
     tx: &mut Tx,

@@ -1,6 +1,7 @@
-//! Storage for each agent's latest signed assignment set.
+//! Storage for each agent's latest assignment set, the signed list of monitors that it must check.
 //!
-//! A set's parts contain monitor secrets, so they are encrypted at rest.
+//! The list is split into chunks (parts), which are encrypted at rest because they contain monitor
+//! secrets.
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
@@ -10,11 +11,11 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// A signed assignment set, including its parts.
+/// An agent's signed list of assignments, including the chunks that contain the monitors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredSet {
     pub version: i64,
-    /// Hash of all parts. A new version with the same hash is only a renewal.
+    /// Hash of all the assignments. A new version with the same hash is only a renewal.
     pub content_hash: Vec<u8>,
     /// The wire-encoded `Envelope` containing the `AssignmentSet`.
     pub envelope: Vec<u8>,
@@ -23,16 +24,17 @@ pub struct StoredSet {
     pub issued_at: Timestamp,
 }
 
-/// A signed assignment set without its parts.
+/// The signed header of an agent's list of assignments, without the monitors themselves.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SetHeader {
     pub version: i64,
-    /// See [`StoredSet::content_hash`].
+    /// See [`StoredAssignmentSet::content_hash`].
     pub content_hash: Vec<u8>,
     /// The wire-encoded `Envelope` containing the `AssignmentSet`.
     pub envelope: Vec<u8>,
     pub issued_at: Timestamp,
-    /// The lowest monitor ID in each part, or `None` if the set is not partitioned by ID range.
+    /// The lowest monitor ID in each chunk of assignments, or `None` if the assignments are not
+    /// partitioned by ID range.
     pub first_monitor_ids: Option<Vec<MonitorId>>,
 }
 
@@ -111,10 +113,9 @@ pub async fn replace_set(
     write_set(tx, keys, organisation_id, agent_id, &header, set.parts.len(), &parts).await
 }
 
-/// Replaces the header and the changed parts of the agent's assignment set, keeping the other
-/// parts.
+/// Replaces the header and the changed chunks of the agent's assignments, keeping the other chunks.
 ///
-/// Returns `false` if a newer set is already stored.
+/// Returns `false` if a newer version is already stored.
 pub async fn update_set(
     tx: &mut Tx,
     keys: &Keys,
@@ -185,7 +186,7 @@ fn encode_ids(ids: &[MonitorId]) -> Vec<u8> {
     ids.iter().flat_map(|id| *id.as_bytes()).collect()
 }
 
-/// Returns the encryption context that binds a part's ciphertext to its agent and index.
+/// Returns the encryption context that binds a chunk of assignments to its agent and index.
 pub fn part_encryption_context(
     organisation_id: OrganisationId,
     agent_id: &str,
@@ -223,11 +224,11 @@ pub async fn load_set_header(
     .transpose()
 }
 
-/// Invalidates the stored set when an agent reports a newer version, which means that its
-/// assignments are unknown.
+/// Invalidates an agent's stored assignments when the agent reports a newer version, because it is
+/// then unknown which monitors it is checking.
 ///
-/// The agent is issued a new set immediately, and reports made under `agent_version` are not
-/// treated as complete. Returns `true` if this call invalidated the set.
+/// The agent is issued new assignments immediately, and reports made under `agent_version` are not
+/// treated as complete. Returns `true` if this call invalidated the assignments.
 pub async fn invalidate_set(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -5,10 +5,10 @@ use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::OrganisationId;
 
-/// Records the keys in effect when the agent's set was signed.
+/// Records the keys in effect when the agent's assignments were signed.
 ///
-/// `active` contains the assignment keys listed in the set, and `trusted` contains the keys from
-/// which the signing key was chosen.
+/// `active_keys` are the signing keys listed with the assignments, and `trusted_keys` are the keys
+/// from which the signing key was chosen.
 pub async fn record_signing_keys(
     tx: &mut Tx,
     (organisation_id, agent_id): (OrganisationId, &str),
@@ -21,8 +21,8 @@ pub async fn record_signing_keys(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Returns the agents whose sets were signed before the installation's active keys or the agent's
-/// trusted keys changed.
+/// Returns the agents whose assignments were signed before the installation's active keys or the
+/// agent's trusted keys changed.
 pub async fn find_stale_signatures(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -114,7 +114,7 @@ pub async fn record_action(
     record(tx, caller, AuditEvent { action, kind, id, name, changes }).await
 }
 
-/// Returns up to `limit` entries with an ID lower than `before`, most recent first.
+/// Returns up to `limit` entries with an ID lower than `before_id`, most recent first.
 pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -6,12 +6,12 @@ use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use serde::Serialize;
 
-/// A round of confirmation checks, with the orders for each region.
+/// A round of checks to confirm a failure, with the request sent to each region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ConfirmationRound {
     pub id: ConfirmationId,
     pub revision: i64,
-    /// Name of the region whose failure triggered the round.
+    /// Name of the region whose failure triggered the confirmation checks.
     pub region: String,
     /// The agent that observed the triggering failure.
     pub agent_id: String,
@@ -19,9 +19,9 @@ pub struct ConfirmationRound {
     pub asked_at: Timestamp,
     pub expires_at: Timestamp,
     pub settled_at: Option<Timestamp>,
-    /// Why the round was closed: `answered`, `expired` or `ended`.
+    /// Why the confirmation finished: `answered`, `expired` or `ended`.
     pub outcome: Option<String>,
-    /// The order sent to each region, sorted by region name.
+    /// The check request sent to each region, sorted by region name.
     pub orders: Vec<RegionOrder>,
 }
 
@@ -36,7 +36,7 @@ pub struct RegionOrder {
     pub answered_at: Option<Timestamp>,
 }
 
-/// A failure for which no confirmation round was started.
+/// A failure for which no confirmation checks were requested.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SkippedRound {
     pub skipped_at: Timestamp,
@@ -53,8 +53,8 @@ pub struct ConfirmationHistory {
     pub has_more: bool,
 }
 
-/// Returns a monitor's latest started and skipped rounds in an inclusive time range, up to `limit`
-/// of each.
+/// Returns a monitor's latest started and skipped confirmations in an inclusive time range, up to
+/// `limit` of each.
 pub async fn load_history(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,7 +1,7 @@
 //! On-demand checks requested by users.
 //!
-//! For compatibility with older agents, these are stored as confirmation rounds with no failing
-//! region or agent. They never delay failure-triggered rounds.
+//! For compatibility with older agents, these are stored as confirmation checks with no failing
+//! region or agent. They never delay the confirmation of a real failure.
 
 use super::{ConfirmationTarget, NewConfirmation, confirmation_targets, start_round};
 use crate::params;
@@ -22,8 +22,8 @@ pub async fn count_manual_rounds(
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
-/// Requests a check from all of a monitor's regions and returns the round ID, reusing the open
-/// round if there is one.
+/// Requests an immediate check from all of a monitor's regions and returns the request's ID. If a
+/// confirmation is already in progress, its ID is returned instead.
 ///
 /// The caller must have locked the monitor.
 pub async fn start_manual_round(
@@ -56,7 +56,7 @@ pub async fn start_manual_round(
     Ok(round.id)
 }
 
-/// Returns whether each region in a round has responded, keyed by region name.
+/// Returns whether each region has responded to a check request, keyed by region name.
 pub async fn load_round_progress(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -4,7 +4,7 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | `mod` | Loads the inputs for deciding on a round, and stores new rounds |
-//! | `orders` | Stores order signatures and tracks which orders were sent |
+//! | `orders` | Stores the signed requests to agents and tracks which were sent |
 //! | `responses` | Records results and closes rounds |
 //! | `history` | Loads past rounds |
 //! | `manual` | Handles checks requested by users |
@@ -38,12 +38,12 @@ pub use orders::{
 };
 pub use responses::{RegionTally, any_expired, close_expired, load_agent_orders, record_results};
 
-/// The reason a confirmation round was closed.
+/// Why a round of confirmation checks ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RoundOutcome {
-    /// Every region in the round responded.
+    /// Every region that was asked to confirm the failure responded.
     Completed,
-    /// The round timed out before all regions responded.
+    /// The confirmation timed out before all regions responded.
     Expired,
     /// The monitor was changed or stopped.
     Cancelled,
@@ -60,7 +60,7 @@ impl RoundOutcome {
     }
 }
 
-/// Counts the rounds requested after `since`, for rate limiting.
+/// Counts the failure confirmations requested after `since`, for rate limiting.
 ///
 /// Returns `(agent ID, target host, count)` tuples, where the agent is the one that observed the
 /// failure.
@@ -78,8 +78,8 @@ pub async fn count_recent(
         .collect()
 }
 
-/// Returns each monitor's latest failure-triggered round as of `now`, with the monitor revision
-/// that it checked.
+/// Returns, for each monitor, the latest confirmation that a failure triggered as of `now`, with
+/// the monitor revision that it checked.
 pub async fn load_latest(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -127,10 +127,11 @@ pub async fn confirmation_targets(
         .collect()
 }
 
-/// Stores a confirmation round, with one order for each `(region ID, agent ID)` in `regions`.
+/// Stores a round of confirmation checks, with one request for each `(region ID, agent ID)` in
+/// `regions`.
 ///
-/// The caller must have locked the monitor and checked that it has no active round. Any round that
-/// has expired or belongs to another revision is closed first.
+/// The caller must have locked the monitor and checked that no confirmation is in progress. Any
+/// confirmation that has expired or belongs to another revision is closed first.
 pub async fn start_round(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -168,7 +169,7 @@ pub async fn start_round(
     Ok(())
 }
 
-/// Records why confirmation rounds were skipped. Reasons that are evident from the monitor's policy
+/// Records why confirmation checks were skipped. Reasons that are evident from the monitor's policy
 /// or verdict are not stored.
 pub async fn record_skipped(
     tx: &mut Tx,
@@ -196,8 +197,8 @@ pub async fn record_skipped(
     tx.execute(sql, params![organisation_id, now, encode_json_rows(rows)]).await.map(drop)
 }
 
-/// Closes any open round of the given monitors, marking it as expired if it timed out and as
-/// cancelled otherwise.
+/// Closes any unfinished confirmation of the given monitors, marking it as expired if it timed out
+/// and as cancelled otherwise.
 pub async fn close_open_rounds(
     tx: &mut Tx,
     organisation_id: OrganisationId,

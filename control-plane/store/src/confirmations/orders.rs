@@ -9,7 +9,7 @@ use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, Re
 use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
 
-/// A confirmation order that has not been signed yet.
+/// A request for an agent to run a confirmation check, before it is signed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnsignedOrder {
     pub organisation_id: OrganisationId,
@@ -23,7 +23,7 @@ pub struct UnsignedOrder {
     pub expires_at: Timestamp,
 }
 
-/// The kind of work that an order requests from an agent.
+/// The kind of one-off work that the control plane requests from an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OrderKind {
     Confirmation,
@@ -33,7 +33,7 @@ pub enum OrderKind {
     Trace,
 }
 
-/// A signed order that the agent has not yet completed.
+/// A signed request for one-off work that the agent has not yet completed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpenOrder {
     pub kind: OrderKind,
@@ -43,7 +43,7 @@ pub struct OpenOrder {
     pub envelope: Vec<u8>,
 }
 
-/// Returns the unexpired orders that need signing, across all organisations.
+/// Returns the unexpired confirmation requests that need signing, across all organisations.
 pub async fn list_unsigned(
     tx: &mut Tx,
     now: Timestamp,
@@ -67,9 +67,9 @@ pub async fn list_unsigned(
         .collect()
 }
 
-/// Stores an order's signed envelope.
+/// Stores the signed envelope of a confirmation request.
 ///
-/// Returns `false` if another scheduler signed the order first. This is harmless, because the
+/// Returns `false` if another scheduler signed the request first. This is harmless, because the
 /// signatures are identical.
 pub async fn store_envelope(
     tx: &mut Tx,
@@ -82,8 +82,8 @@ pub async fn store_envelope(
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// Returns the open orders for the given agents. Gateways poll this every second for their
-/// connected agents.
+/// Returns the outstanding confirmation requests for the given agents. Gateways poll this every
+/// second for their connected agents.
 pub async fn list_open_orders(
     tx: &mut Tx,
     agent_ids: Vec<String>,
@@ -109,8 +109,8 @@ pub async fn list_open_orders(
         .collect()
 }
 
-/// Records that orders were sent to an agent. An order may be sent more than once, but is only
-/// executed once.
+/// Records that confirmation requests were sent to an agent. A request may be sent more than once,
+/// but is only executed once.
 pub async fn mark_sent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -120,8 +120,8 @@ pub async fn mark_sent(
 ) -> Result<(), StoreError> {
     let update = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");
-    // Skip orders whose results are being recorded, because waiting for them could deadlock.
-    // Recording a result also sets `sent_at`.
+    // Skip rows that are locked while their results are recorded, because waiting for them could
+    // deadlock. Recording a result also sets `sent_at`.
     let update_skip_locked = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE (organisation_id, burst_id, region_id) IN (
             SELECT organisation_id, burst_id, region_id FROM burst_orders

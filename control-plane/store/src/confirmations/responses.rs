@@ -1,4 +1,5 @@
-//! Matches confirmation results to their orders, and closes rounds that are complete or expired.
+//! Matches the results of confirmation checks to their requests, and closes confirmations that are
+//! complete or expired.
 
 use super::RoundOutcome;
 use crate::params;
@@ -16,7 +17,8 @@ pub struct RegionTally {
     pub succeeded: bool,
 }
 
-/// Returns the orders issued to an agent and region in the given rounds, keyed by round ID.
+/// Returns the confirmation requests in `confirmation_ids` that were issued to an agent and region,
+/// keyed by ID.
 pub async fn load_agent_orders(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -44,10 +46,10 @@ pub async fn load_agent_orders(
         .collect()
 }
 
-/// Records results, keyed by round ID and then by region ID, and closes any rounds that are now
-/// complete.
+/// Records check results, keyed by confirmation ID and then by region ID, and closes any
+/// confirmations that are now complete.
 ///
-/// Returns the number of rounds closed.
+/// Returns the number closed.
 pub async fn record_results(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -93,18 +95,19 @@ pub async fn record_results(
     tx.execute(close_completed, values).await
 }
 
-/// Returns `true` if any open round has passed its deadline.
+/// Returns `true` if any unfinished confirmation has passed its deadline.
 pub async fn any_expired(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 LIMIT 1";
     Ok(tx.fetch_optional(SQL, params![now]).await?.is_some())
 }
 
-/// Closes expired rounds across all organisations, and returns the number closed.
+/// Closes expired confirmations across all organisations, and returns the number closed.
 pub async fn close_expired(tx: &mut Tx, now: Timestamp, limit: i64) -> Result<u64, StoreError> {
     const SELECT: &str = "SELECT organisation_id, id FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 ORDER BY organisation_id, id LIMIT $2";
-    // Skip locked rounds, because the transaction that is recording their results will close them.
+    // Skip locked confirmations, because the transaction that is recording their results will close
+    // them.
     const SELECT_FOR_UPDATE: &str = "SELECT organisation_id, id FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 ORDER BY organisation_id, id LIMIT $2
         FOR UPDATE SKIP LOCKED";

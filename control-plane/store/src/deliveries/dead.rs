@@ -7,7 +7,7 @@ use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 
-/// Returns a page of dead letters, oldest first, starting after the ID `after`.
+/// Returns a page of dead letters, oldest first, starting after `after_id`.
 pub async fn list_dead_letters(
     tx: &mut Tx,
     organisation_id: OrganisationId,

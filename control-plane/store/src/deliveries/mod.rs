@@ -138,7 +138,7 @@ pub struct DeliveryFilter {
     pub since: Option<Timestamp>,
 }
 
-/// Returns a page of deliveries with an ID lower than `before`, most recent first.
+/// Returns a page of deliveries with an ID lower than `before_id`, most recent first.
 pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -202,8 +202,8 @@ pub async fn load_alert_status(
         WHERE m.organisation_id = $1 AND m.lead_id = $2 AND NOT m.is_ended AND m.channel_id = $3
             AND i.organisation_id = $1 AND i.id = m.incident_id
         ORDER BY i.resolved_at DESC NULLS FIRST, i.id LIMIT 1";
-    // A resolved alert has no members, and its lead incident may still be open in other channels.
-    // Read the status from the recovery notification instead.
+    // A resolved alert no longer lists any incidents, and its primary incident may still be open in
+    // other channels. Read the status from the recovery notification instead.
     const SELECT_RESOLUTION: &str = "SELECT 'resolved' AS state, i.verdict,
             CASE WHEN i.group_id IS NULL THEN COALESCE(i.resolved_at, d.created_at) ELSE d.created_at END AS resolved_at
         FROM deliveries d CROSS JOIN incidents i
@@ -244,7 +244,7 @@ pub struct OpeningNotification {
     pub id: DeliveryId,
     /// See [`Delivery::is_legacy`].
     pub is_legacy: bool,
-    /// The most recent opening notice.
+    /// The content of the most recent notification that the incident had opened.
     pub notice: Notice,
 }
 

@@ -14,7 +14,7 @@ use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, MissedReason};
 use std::ops::RangeInclusive;
 
-/// Lowest value, in microseconds, that is treated as a Unix timestamp. Undated results use the time
+/// Lowest value that is treated as a Unix timestamp. Results without an absolute time use the time
 /// since their host booted, which is always lower.
 pub const MIN_UNIX_TIME: TimestampMicros = TimestampMicros::from_micros(1_000_000_000_000_000);
 
@@ -78,7 +78,7 @@ pub async fn load_arrivals(
     Ok(arrivals)
 }
 
-/// Returns the missed slot ranges reported during `span`, in arrival order.
+/// Returns the ranges of missed checks that agents reported during `span`, in arrival order.
 pub async fn load_missed_ranges(
     tx: &mut Tx,
     span: MonitorSpan,

@@ -18,7 +18,7 @@ pub struct Check {
     pub agent_id: String,
     pub revision: i64,
     pub slot: i64,
-    /// Position within a confirmation round, or 0 for a scheduled check.
+    /// Position in a sequence of confirmation checks, or 0 for a scheduled check.
     pub confirmation_index: i64,
     pub due: TimestampMicros,
     pub started: TimestampMicros,

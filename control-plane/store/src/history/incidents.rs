@@ -199,7 +199,7 @@ enum NotificationKey {
     Opened {
         is_low_priority: bool,
     },
-    /// The incident's scope grew. Contains the event number of that decision.
+    /// The incident spread to more regions. Contains the number of that timeline event.
     ScopeEscalated(i64),
     Resolved,
 }

@@ -1,6 +1,6 @@
 //! Finds the notifications that covered an incident through its group.
 //!
-//! A group's deliveries are stored under its lead incident. An incident that joins shares the
+//! A group's deliveries are stored under its primary incident. An incident that joins shares the
 //! group's opening notification, even if that was sent earlier, and its recovery notification. A
 //! suppressed member is listed in the group, but users are not notified about it.
 
@@ -24,7 +24,7 @@ const MAX_LOW_PRIORITY_EVENTS: i64 = 500;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupMembership {
     pub group_id: GroupId,
-    /// The lead incident, under which the group's notifications are stored.
+    /// The group's primary incident, under which its notifications are stored.
     pub lead_id: IncidentId,
     pub joined_at: Timestamp,
     /// Whether the incident is only listed in the group, with its own notification suppressed.
@@ -80,8 +80,8 @@ impl GroupMembership {
         last_decision_at: Option<Timestamp>,
     ) -> Result<Option<Self>, StoreError> {
         let Some(text) = row.get::<Option<String>>("evidence")? else { return Ok(None) };
-        // Parsing fails if the evidence is for the lead incident or was written by a different
-        // release.
+        // Parsing fails if the event belongs to the group's primary incident or was written by a
+        // different release.
         let Ok(GroupingEvidence { group, plan }) = serde_json::from_str(&text) else {
             return Ok(None);
         };
@@ -130,7 +130,7 @@ pub struct IncidentDelivery {
     pub delivery: Delivery,
 
     pub created_at: Timestamp,
-    /// The group's lead incident, if this was a group notification.
+    /// The group's primary incident, if this was a group notification.
     pub group_lead_id: Option<IncidentId>,
     /// Whether the notification was low priority, because fewer than a quorum of regions were down.
     pub is_low_priority: bool,

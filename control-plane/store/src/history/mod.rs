@@ -32,10 +32,11 @@ pub use membership::{
 };
 pub use revisions::{load_revisions, load_revisions_by_monitor};
 
-/// Maximum number of distrust periods to load. The most recent are kept.
+/// Maximum number of periods to load in which an agent was marked as faulty. The most recent are
+/// kept.
 const MAX_DISTRUST_PERIODS: i64 = 1_000;
 
-/// Returns the periods overlapping `from..=until` in which the given agents were distrusted.
+/// Returns the periods overlapping `from..=until` in which the given agents were marked as faulty.
 pub async fn distrust_periods(
     tx: &mut Tx,
     organisation_id: OrganisationId,

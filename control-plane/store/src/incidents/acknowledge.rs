@@ -1,7 +1,7 @@
 //! Acknowledges and unacknowledges incidents.
 //!
-//! A group notification identifies only the lead incident, so acknowledging the lead acknowledges
-//! the whole group.
+//! A group notification identifies only the group's primary incident, so acknowledging that
+//! incident acknowledges the whole group.
 
 use super::{Incident, incident_from_row, insert_user_event};
 use crate::alerts::marks;
@@ -12,7 +12,8 @@ use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::paging::ReconcileRequest;
 use hyperverge_control_core::time::Timestamp;
 
-/// SQL condition matching the open, already notified incidents in the group led by incident `$2`.
+/// SQL condition matching the open, already notified incidents in the group whose primary incident
+/// is `$2`.
 macro_rules! members {
     () => {
         "resolved_at IS NULL AND (paged OR told_quietly) AND group_id IN (SELECT g.id
@@ -101,8 +102,8 @@ pub async fn acknowledge_as(
     Ok(!rows.is_empty())
 }
 
-/// Removes the acknowledgement from an incident and from any group that it leads. Returns `false`
-/// if nothing was acknowledged.
+/// Removes the acknowledgement from an incident and, if it is a group's primary incident, from the
+/// whole group. Returns `false` if nothing was acknowledged.
 ///
 /// The next alert reconciliation sends any escalation steps and reminders that are due.
 pub async fn unacknowledge(
@@ -140,7 +141,8 @@ pub async fn unacknowledge(
     Ok(!ids.is_empty())
 }
 
-/// Returns an open incident from the group led by `lead_id`, preferring unacknowledged incidents.
+/// Returns an open incident from the group with the given primary incident, preferring
+/// unacknowledged incidents.
 pub async fn find_open_member(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -32,7 +32,7 @@ pub struct Subject {
 #[derive(Debug)]
 pub struct NewChange {
     pub subject: Subject,
-    /// The track to use if the change opens a new incident.
+    /// The category of incident to create, if the change opens a new one.
     pub track: Track,
     pub incident: Option<Incident>,
     pub change: Change,
@@ -49,7 +49,7 @@ pub struct EventKey {
     pub number: i64,
 }
 
-/// Opens, updates or resolves a subject's incident to match its current condition.
+/// Opens, updates or resolves a subject's incident to match the health that `evaluate` reports.
 ///
 /// Returns the change, if any, and the ID of the incident that remains open. Updated numbers in the
 /// summary don't count as a change, but are stored for the next notification.

@@ -1,7 +1,8 @@
 //! Storage for incidents and their timelines (step 6 of the pipeline).
 //!
-//! A partial unique index allows at most one open incident per subject and track. Each change locks
-//! the incident's row before taking the next event number from it, so event numbers have no gaps.
+//! A partial unique index allows at most one open incident per subject and category (`Track`). Each
+//! change locks the incident's row before taking the next event number from it, so event numbers
+//! have no gaps.
 
 mod acknowledge;
 mod announce;
@@ -90,8 +91,8 @@ macro_rules! page {
     };
 }
 
-/// Returns a page of incidents with an ID lower than `before`, most recent first. IDs are ordered
-/// by creation time.
+/// Returns a page of incidents with an ID lower than `before_id`, most recent first. IDs are
+/// ordered by creation time.
 pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -170,8 +171,8 @@ pub async fn get(
         .transpose()
 }
 
-/// Returns a page of timeline events, oldest first, starting after event number `after`. Pass 0 for
-/// the first page.
+/// Returns a page of timeline events, oldest first, starting after the event `after_number`. Pass 0
+/// for the first page.
 pub async fn timeline(
     tx: &mut Tx,
     organisation_id: OrganisationId,

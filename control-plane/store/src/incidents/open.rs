@@ -76,7 +76,7 @@ pub async fn load_open_by_track(
         .collect())
 }
 
-/// Builds the part of the open state that can be derived from the incident row alone.
+/// Builds an `OpenIncident` with only the fields that can be derived from the incident's row.
 fn initial_open_state(incident: &Incident) -> Result<OpenIncident, StoreError> {
     Ok(OpenIncident {
         cause: incident.cause.clone(),

@@ -25,8 +25,8 @@ pub struct DueSeries {
     pub series: Series,
     pub baseline: Baseline,
     pub rule: DetectorConfig,
-    /// The monitor's target revision, or `None` if the monitor is paused, deleted or no longer runs
-    /// in this region.
+    /// The revision in which the monitor's target last changed, or `None` if the monitor is paused,
+    /// deleted or no longer runs in this region.
     pub target_revision: Option<i64>,
 }
 

@@ -40,7 +40,8 @@ pub(super) struct Servers {
     /// When `url_source` was last called.
     last_reload_at: Mutex<Option<Instant>>,
     current: RwLock<ActivePool>,
-    /// Generation of the latest pool that was marked as suspect.
+    /// Generation of the latest pool that had a broken connection or a rejected write, and so must
+    /// be replaced.
     suspect_generation: AtomicU64,
     /// Time and error of the last failed server discovery. This lock is held while discovery runs.
     last_failure: Mutex<Option<(Instant, String)>>,
@@ -112,7 +113,8 @@ impl Servers {
         Some(())
     }
 
-    /// Returns the active pool, first reconnecting if it is suspect.
+    /// Returns the active pool, first reconnecting if it has had a broken connection or a rejected
+    /// write.
     pub(super) async fn active_pool(&self) -> Result<ActivePool, StoreError> {
         let requested_at = clock::monotonic();
         if let Some(current) = self.healthy_pool() {
@@ -147,7 +149,7 @@ impl Servers {
         }
     }
 
-    /// Marks a pool as suspect after a connection breaks or its server rejects writes.
+    /// Marks a pool for replacement after a connection breaks or its server rejects writes.
     pub(super) fn mark_suspect(&self, generation: u64) {
         self.suspect_generation.fetch_max(generation, Ordering::Relaxed);
     }

@@ -1,6 +1,6 @@
 //! Completes an organisation's claimed history recalculations.
 //!
-//! Each call handles either upgrade marks or regular marks, never both.
+//! Each call handles either the requests created by an upgrade or regular requests, never both.
 
 use crate::params;
 use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid};
@@ -10,10 +10,11 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Returns the monitors that have not been marked again since they were claimed, and locks their
-/// marks.
+/// Locks the recalculation requests that haven't changed since they were claimed, and returns their
+/// monitor IDs.
 ///
-/// Marks being updated by another transaction are skipped, because waiting for them could deadlock.
+/// Requests being updated by another transaction are skipped, because waiting for them could
+/// deadlock.
 pub async fn lock_valid_claims(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -30,8 +31,8 @@ pub async fn lock_valid_claims(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// Releases claimed marks. Each mark is replaced by the remaining work and its due time, or deleted
-/// if no work remains.
+/// Releases claimed recalculation requests. Each request is updated with the remaining work and its
+/// due time, or deleted if no work remains.
 pub async fn finish_claims(
     tx: &mut Tx,
     organisation_id: OrganisationId,

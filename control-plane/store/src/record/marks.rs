@@ -1,7 +1,7 @@
-//! Marks monitors whose verdict history needs recalculating.
+//! Queues requests to recalculate a monitor's verdict history.
 //!
-//! A task claims a mark, recalculates without holding a lock, and writes the result only if the
-//! claim is still valid. Marking the monitor again invalidates the claim.
+//! A task claims a request, recalculates without holding a lock, and writes the result only if the
+//! claim is still valid. A new request for the same monitor invalidates the claim.
 
 use crate::history::MonitorSpan;
 use crate::limits::HISTORY_BACKLOG_THRESHOLD;
@@ -15,16 +15,17 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Delay before a new mark is due. Other regions usually report the same change within this time.
+/// Delay before a requested history recalculation runs. Other regions usually report the same
+/// change within this time.
 const DEBOUNCE: TimeDelta = TimeDelta::from_secs(3);
 /// During a backlog, how long a monitor must be unchanged before recalculation, so that one step
 /// covers all of its regions.
 const BACKLOG_DEBOUNCE: TimeDelta = TimeDelta::from_secs(15);
-/// Longest valid delay for a mark. A mark due later than this was written before the clock went
-/// backwards.
+/// Longest valid delay for a recalculation request. A request due later than this was written
+/// before the clock went backwards.
 const MAX_DELAY: TimeDelta = TimeDelta::from_mins(10);
 
-/// A mark that a task has claimed for recalculation.
+/// A history recalculation request that a task has claimed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClaimedMark {
     pub organisation_id: OrganisationId,
@@ -46,8 +47,8 @@ pub enum MarkReason<'a> {
     /// Evaluation changed the monitors' states. The map gives the earliest due time per monitor,
     /// which is ignored if results were late.
     Evaluation(&'a BTreeMap<MonitorId, Timestamp>),
-    /// Results arrived at least [`LATE_RESULT_THRESHOLD`] late. A recent mark already covers such results,
-    /// so most backlog batches need no write.
+    /// Results arrived at least [`LATE_RESULT_THRESHOLD`] late. A recent recalculation request
+    /// already covers such results, so most backlog batches need no write.
     Backlog,
 }
 
@@ -119,7 +120,8 @@ macro_rules! due {
     };
 }
 
-/// Returns `true` if any mark is due. `is_upgrade` selects between upgrade marks and regular marks.
+/// Returns `true` if any history recalculation is due. `is_upgrade` selects between the requests
+/// created by an upgrade and regular requests.
 pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bool, StoreError> {
     let values = params![
         is_upgrade,
@@ -132,8 +134,8 @@ pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bo
     Ok(tx.fetch_optional(due!(""), values).await?.is_some())
 }
 
-/// Claims up to `limit` due marks. Marks that may block a notification come first, followed by the
-/// most overdue.
+/// Claims up to `limit` history recalculations that are due. Those that may be delaying a
+/// notification come first, followed by the most overdue.
 pub async fn claim(
     tx: &mut Tx,
     is_upgrade: bool,

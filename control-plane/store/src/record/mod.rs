@@ -3,13 +3,14 @@
 //!
 //! | Module | Purpose |
 //! |---|---|
-//! | `marks` | Tracks which histories are outdated |
+//! | `marks` | Queues requests to recalculate outdated histories |
 //! | `completeness` | Determines how much of a history is reliable |
 //! | `inputs` | Loads checks and the other inputs to recalculation |
 //! | `corrections` | Writes history and logs the changes so that they can be explained |
 //! | `incidents` | Updates incidents to match the history |
 //!
-//! Always lock a monitor's state with [`super::states::lock`] before locking its mark.
+//! Always lock a monitor's state with [`super::states::lock`] before locking its recalculation
+//! request.
 
 mod claims;
 mod completeness;

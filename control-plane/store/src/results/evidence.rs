@@ -22,7 +22,8 @@ const SEARCH_WINDOW: Micros = EVIDENCE_SEARCH_WINDOW.to_micros();
 #[derive(Debug)]
 pub struct Evidence {
     pub failed: StoredResult,
-    /// The next check from a healthy region, falling back to the last success before `failed`.
+    /// The next check from a healthy region, falling back to the last success before
+    /// `failed_check`.
     pub healthy: Option<StoredResult>,
 }
 
@@ -97,8 +98,8 @@ async fn load_boundary_failures(
     Ok(failures)
 }
 
-/// Returns the first check after `failed` from each other region, provided that it succeeded before
-/// `end`.
+/// Returns the first check after `failed_check` from each other region, provided that it succeeded
+/// before `end`.
 async fn next_successes(
     tx: &mut Tx,
     all_series: &[Series],
@@ -114,7 +115,7 @@ async fn next_successes(
     Ok(successes)
 }
 
-/// Returns the last success before `failed`, preferring the same region.
+/// Returns the last success before `failed_check`, preferring the same region.
 async fn last_success(
     tx: &mut Tx,
     all_series: &[Series],

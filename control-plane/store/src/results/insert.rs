@@ -1,4 +1,4 @@
-//! Stores results and missed slots.
+//! Stores check results and ranges of missed checks.
 
 use super::{NewMissedRange, NewResult, Origin};
 use crate::latency::baselines;
@@ -24,8 +24,8 @@ pub(crate) struct NewCheck<'a> {
     pub(crate) row: &'a NewResult,
 }
 
-/// Inserts results and returns the number inserted. A result is skipped if its slot already has
-/// one.
+/// Inserts results and returns the number inserted. A result is skipped if one is already stored
+/// for the same check.
 pub async fn insert(tx: &mut Tx, origin: &Origin, rows: &[NewResult]) -> Result<u64, StoreError> {
     Ok(insert_all(tx, &[(origin, rows)]).await?.iter().sum())
 }
@@ -113,7 +113,7 @@ pub(super) fn undated_index(boot_id: Uuid) -> i64 {
     -1 - (boot_id.as_u64_pair().1 >> 1).cast_signed()
 }
 
-/// Inserts ranges of missed slots, ignoring any that are already stored.
+/// Inserts ranges of missed checks, ignoring any that are already stored.
 pub async fn insert_missed(
     tx: &mut Tx,
     origin: &Origin,

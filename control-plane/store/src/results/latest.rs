@@ -35,8 +35,8 @@ pub async fn load_latest_slots(
     let mut by_revision: BTreeMap<(MonitorId, i64), LatestCheck> = BTreeMap::new();
     for row in &rows {
         let is_confirmation = row.get::<i64>("burst_index")? > 0;
-        // Use the previous slot for a confirmation check, because its own slot's scheduled check
-        // may still arrive.
+        // Attribute a confirmation check to the previous schedule slot, because the regular check
+        // for its own slot may still arrive.
         let slot = row.get::<i64>("slot")? - i64::from(is_confirmation);
         let started_at = row.get::<TimestampMicros>("started_us")?.to_millis();
         let key = (row.get("monitor_id")?, row.get("revision")?);

@@ -27,7 +27,7 @@ macro_rules! select {
     };
 }
 
-/// Returns up to `limit` legacy results that were due in `range`, given in microseconds.
+/// Returns up to `limit` legacy results that were due in `range`.
 pub(crate) async fn load_range(
     tx: &mut Tx,
     series: &Series,

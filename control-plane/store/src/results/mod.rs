@@ -53,6 +53,7 @@ pub struct Origin {
     pub organisation_id: OrganisationId,
     pub region_id: RegionId,
     pub agent_id: String,
+    /// Whether the batch's times are relative to the host's boot instead of absolute.
     pub undated: bool,
     pub received_at: Timestamp,
     /// The time up to which the agent has reported all results, if the batch specifies it.

@@ -66,7 +66,7 @@ pub struct Position {
 }
 
 impl Position {
-    /// Returns a position that sorts after every result due at or before `due_us`.
+    /// Returns a position that sorts after every result due at or before `due_at`.
     pub(super) fn upper_bound(due: TimestampMicros) -> Self {
         Self {
             due,
@@ -85,7 +85,7 @@ pub struct Filter<'a> {
     pub due: RangeInclusive<TimestampMicros>,
 }
 
-/// Returns a page of a monitor's results older than `before`, most recent first, optionally limited
+/// Returns a page of a monitor's results older than `cursor`, most recent first, optionally limited
 /// to one region.
 pub async fn list_page(
     tx: &mut Tx,
@@ -102,7 +102,7 @@ pub async fn list_page(
     filtered_page(tx, organisation_id, monitor_id, &filter, before, limit).await
 }
 
-/// Like [`list_page`], but with a filter. The filter's time range must not extend past `before`.
+/// Like [`list_page`], but with a filter. The filter's time range must not extend past `cursor`.
 pub(super) async fn filtered_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,

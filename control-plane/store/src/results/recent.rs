@@ -114,8 +114,7 @@ pub(super) async fn load_all_recent(
     Ok(by_series)
 }
 
-/// Returns up to `limit` uncompacted checks, sorted by key, that were due in `range`, given in
-/// microseconds.
+/// Returns up to `limit` uncompacted checks that were due in `range`, sorted by key.
 pub(crate) async fn load_recent(
     tx: &mut Tx,
     series: &Series,

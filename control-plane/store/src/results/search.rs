@@ -23,7 +23,7 @@ pub struct SearchPage {
     pub next: Option<Position>,
 }
 
-/// Returns up to `limit` results that match `filter` and are older than `before`.
+/// Returns up to `limit` results that match `filter` and are older than `cursor`.
 pub async fn search(
     tx: &mut Tx,
     organisation_id: OrganisationId,

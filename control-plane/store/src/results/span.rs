@@ -18,8 +18,7 @@ pub enum Direction {
     NewestFirst,
 }
 
-/// Selects up to `limit` results with the given outcomes and a due time in `range`, in
-/// microseconds.
+/// Selects up to `limit` results with the given outcomes and a due time in `range`.
 #[derive(Debug)]
 pub(super) struct Selection {
     pub(super) range: RangeInclusive<TimestampMicros>,
@@ -53,7 +52,7 @@ impl Selection {
     }
 }
 
-/// Returns up to `limit` of a series' results that were due in `range`, given in microseconds.
+/// Returns up to `limit` of a series' results that were due in `range`.
 pub async fn load_range(
     tx: &mut Tx,
     series: &Series,
@@ -134,7 +133,7 @@ pub(super) async fn select_from_segments(
     Ok(checks)
 }
 
-/// Counts a monitor's results that were due in `range`, given in microseconds.
+/// Counts a monitor's results that were due in `range`.
 pub async fn count(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -123,7 +123,7 @@ async fn rewrite_audit_log(tx: &mut Tx) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// On PostgreSQL, runs the statements from [`rewritten!`] if any rows changed. Returns `changed`
+/// On PostgreSQL, runs the table-rewriting `statements` if any rows changed. Returns `changed_rows`
 /// unmodified.
 async fn rewrite_if_changed(
     tx: &mut Tx,

@@ -111,7 +111,7 @@ pub(super) async fn encrypt_assignment_sets(tx: &mut Tx, keys: &Keys) -> Result<
     let mut cursor = (OrganisationId::nil(), String::new(), 0i64);
     let mut changed = 0;
     loop {
-        // Use a small batch, because each part can be up to a megabyte.
+        // Use a small batch, because each chunk of assignments can be up to a megabyte.
         let rows = tx.fetch_all(SELECT, params![cursor.0, &cursor.1, cursor.2, 16i64]).await?;
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("agent_id")?, row.get("part")?);

@@ -9,12 +9,12 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::ops::RangeInclusive;
 
-/// Returns the monitors whose state a successful check in `region_id` could change, because the
-/// region or the monitor is not steadily up.
+/// Returns the monitors whose state could be changed by a successful check in `region_id`, which
+/// excludes those that are already fully healthy.
 ///
 /// Monitors with an `unknown` verdict are skipped while an agent in the region is uploading a
-/// backlog, because evaluating every success would stop it from catching up. [`due_for_evaluation`]
-/// covers skipped monitors that belong to other agents.
+/// backlog, because evaluating every success would stop the agent from catching up.
+/// [`due_for_evaluation`] covers skipped monitors that belong to other agents.
 pub async fn find_unsteady(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -39,12 +39,12 @@ pub async fn find_unsteady(
     tx.fetch_as(sql, values, |row| row.get("monitor_id")).await
 }
 
-/// Returns the monitors with an ID in `(after, last]` whose verdict or incident may change with
-/// time alone.
+/// Returns the monitors with an ID in `(after_id, last_id]` whose verdict or incident may change
+/// without new results.
 ///
 /// A monitor is included if any of these apply:
 ///
-/// - A region is not steadily up.
+/// - One of its regions is not consistently passing.
 /// - It is degraded or down, or its resolution is deferred after flapping or an edit.
 /// - It has intermittent failures.
 /// - An agent's latest report is outside `fresh_range`, due to lag or a clock rollback.
@@ -54,8 +54,8 @@ pub async fn find_unsteady(
 /// the minimum `stale_after`.
 ///
 /// Unassigned monitors are excluded, because the planner handles them when their last agent is
-/// removed. Monitors that cannot change yet (see [`super::EvaluationHints`]) are also excluded, unless one
-/// of their agents is lagging.
+/// removed. Monitors that cannot change yet (see [`super::EvaluationHints`]) are also excluded,
+/// unless one of their agents is lagging.
 pub async fn due_for_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -109,7 +109,7 @@ pub async fn due_for_evaluation(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// Returns the monitor ID that is `count` positions past `after`, or `None` if there are too few
+/// Returns the monitor ID that is `count` positions past `after_id`, or `None` if there are too few
 /// monitors.
 pub async fn nth_id_after(
     tx: &mut Tx,

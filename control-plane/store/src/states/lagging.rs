@@ -32,8 +32,8 @@ pub async fn max_result_lag(
     Ok(watermark.map_or(TimeDelta::ZERO, |watermark| (now - watermark).max(TimeDelta::ZERO)))
 }
 
-/// Monitors whose agents are all lagging by at least three check intervals and at least
-/// [`LAG_THRESHOLD_MS`].
+/// Monitors whose results are stale: every assigned agent is behind by at least three check
+/// intervals or [`LAG_THRESHOLD`], whichever is longer.
 #[derive(Debug, Default)]
 pub struct LaggingMonitors {
     /// When each monitor started lagging, keyed by monitor ID.

@@ -1,7 +1,7 @@
 //! Storage for region states and monitor verdicts (step 5 of the pipeline).
 //!
-//! `region_states` has no row for a region that is steadily up. `monitor_states` has one row per
-//! monitor, which must be locked to change the verdict.
+//! `region_states` omits regions whose checks are consistently passing. `monitor_states` has one
+//! row per monitor, which must be locked to change the verdict.
 
 mod delays;
 mod due;

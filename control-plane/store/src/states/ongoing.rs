@@ -43,8 +43,8 @@ pub async fn update_region_states(
     upsert_region_states(tx, organisation_id, &full_updates).await
 }
 
-/// Reads the ongoing outage from a `monitor_states` row, if the monitor is down and its
-/// `unchanged_until` is after `now`.
+/// Reads the ongoing outage from a `monitor_states` row. Returns `None` unless the monitor is down
+/// and is not yet due for re-evaluation.
 pub(super) fn outage_from_row(
     row: &Row,
     now: Timestamp,

@@ -40,7 +40,7 @@ pub struct RegionItem {
     pub last_result_at: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
-    /// The details behind `message`, if the agent sent any.
+    /// Structured details of the failure, if the agent sent any.
     pub failure: Option<Box<FailureDetails>>,
     pub no_vote_reason: Option<VoteExclusion>,
     /// Timing breakdown of the latest check.

@@ -107,10 +107,10 @@ pub async fn load_monitors(
     Ok(monitors)
 }
 
-/// Marks the regions that cannot vote.
+/// Marks the regions that are excluded from each monitor's quorum.
 ///
-/// `with_results` contains the regions that have completed a check under their current assignment.
-/// These need no further lookup, which keeps the healthy case cheap.
+/// `regions_with_results` contains the regions that have completed a check under their current
+/// assignment. These need no further lookup, which keeps the healthy case cheap.
 async fn mark_non_voting_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,

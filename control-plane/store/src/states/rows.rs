@@ -1,4 +1,5 @@
-//! Reads and writes `region_states`, which has a row for each region that is not steadily up.
+//! Reads and writes the `region_states` table, which omits regions whose checks are consistently
+//! passing.
 
 use super::{RegionStateKey, WRITE_BATCH_SIZE, failure};
 use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, params};
@@ -21,7 +22,7 @@ pub async fn load_region_states(
     tx.fetch_as(sql, params![organisation_id, monitor_ids], parse_row).await
 }
 
-/// Inserts or replaces the state of a region that is not steadily up.
+/// Inserts or replaces a monitor's state in a region where its checks are not consistently passing.
 pub async fn upsert_region_state(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -90,7 +91,7 @@ pub async fn upsert_region_states(
     Ok(())
 }
 
-/// Deletes the state of a region that is steadily up or no longer checks the monitor.
+/// Deletes a monitor's state in a region that has fully recovered or no longer checks the monitor.
 pub async fn delete_region_state(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -82,7 +82,7 @@ impl Ranking {
         Ok(RANKS.iter().filter_map(count_for_rank).collect())
     }
 
-    /// Returns the sort keys of up to `limit` monitors, starting after the position `after`.
+    /// Returns the sort keys of up to `limit` monitors, starting after `cursor`.
     pub async fn page(
         &self,
         tx: &mut Tx,

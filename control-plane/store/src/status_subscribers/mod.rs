@@ -91,8 +91,8 @@ pub async fn count(
     row.map_or(Ok(0), |row| row.get("found"))
 }
 
-/// Returns up to `limit` subscribers with their status page names, oldest first, starting after the
-/// ID `after`.
+/// Returns up to `limit` subscribers with their status page names, oldest first, starting after
+/// `cursor`.
 pub async fn list_page(
     tx: &mut Tx,
     keys: &Keys,

@@ -78,9 +78,9 @@ pub async fn insert(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Links `trace` to an incident, using `number` as its sequence number within the region.
+/// Links `trace` to an incident. Sequence numbers are counted separately for each region.
 ///
-/// Returns `false` if another scheduler has already used that number.
+/// Returns `false` if another scheduler has already used `sequence_number`.
 pub async fn attach_to_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Queues traceroute orders for agents and stores the results.
+//! Queues traceroute requests for agents and stores the results.
 
 use crate::confirmations::{OpenOrder, OrderKind};
 use crate::limits::{MAX_AGENT_INCIDENT_TRACES, MAX_AGENT_TRACES};
@@ -9,7 +9,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::NetworkPath;
 use prost::Message;
 
-/// A traceroute order that has not been signed yet.
+/// A traceroute request that must be signed before it is sent to its agent.
 #[derive(Debug)]
 pub struct UnsignedTrace {
     pub organisation_id: OrganisationId,
@@ -18,8 +18,8 @@ pub struct UnsignedTrace {
     pub address: String,
 }
 
-/// Returns the unexpired orders that need signing across all organisations, up to each agent's
-/// concurrency limit. User requests take priority.
+/// Returns the unexpired traceroute requests that need signing across all organisations, up to each
+/// agent's concurrency limit. Requests made by users take priority.
 pub async fn list_unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTrace>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id, agent_id, address FROM (
             SELECT organisation_id, id, agent_id, address, request_id, envelope,
@@ -36,7 +36,7 @@ pub async fn list_unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTr
         .collect()
 }
 
-/// Stores an order's signed envelope, unless another scheduler has already done so.
+/// Stores the signed form of a traceroute request, unless another scheduler has already done so.
 pub async fn store_envelope(
     tx: &mut Tx,
     order: &UnsignedTrace,
@@ -48,7 +48,7 @@ pub async fn store_envelope(
     tx.execute(SQL, params![order.organisation_id, order.id, envelope, expires_at]).await.map(drop)
 }
 
-/// Returns the signed orders that the given agents have not yet completed.
+/// Returns the signed traceroute requests that the given agents have not yet completed.
 pub async fn list_open_orders(
     tx: &mut Tx,
     agent_ids: Vec<String>,

@@ -91,8 +91,8 @@ pub async fn load_sources(
     Ok(by_monitor)
 }
 
-/// Maps the ID of each of the monitors' open incidents to its monitor ID, excluding certificate
-/// incidents.
+/// Returns the given monitors' open incidents as a map from incident ID to monitor ID. Certificate
+/// incidents are excluded.
 pub async fn open_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -21,12 +21,12 @@ pub struct NewTrial<'a> {
     pub requested_by: UserId,
     pub requested_at: Timestamp,
     pub expires_at: Timestamp,
-    /// For automated tests, the test ID and how long the agent has to respond once the order is
-    /// signed.
+    /// For automated tests, the test ID and the response timeout, which starts when the request to
+    /// the agent is signed.
     pub test: Option<(TrialId, TimeDelta)>,
     /// Whether agents should also send a preview of the target's response.
     pub preview: bool,
-    /// The monitor specification to include in the order.
+    /// The monitor specification to send to the agents.
     pub spec_json: &'a str,
 }
 
@@ -77,7 +77,7 @@ pub async fn list_pending(
     rows.iter().map(|row| row.get("id")).collect()
 }
 
-/// Deletes test runs whose orders all expired before `cutoff`.
+/// Deletes test runs that expired in every region before `cutoff`.
 pub async fn delete_expired(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -88,7 +88,7 @@ pub async fn delete_expired(
     tx.execute(SQL, params![organisation_id, cutoff]).await.map(drop)
 }
 
-/// Queues a test run, with one order for each `(region, agent ID)` in `agents`.
+/// Queues a test run for each `(region, agent ID)` in `agents`.
 pub async fn enqueue(
     tx: &mut Tx,
     keys: &Keys,

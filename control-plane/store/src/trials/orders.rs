@@ -1,7 +1,7 @@
-//! The queue of test run orders, which are first signed and then sent to their agent.
+//! The queue of test run requests ("orders"), which are first signed and then sent to their agent.
 //!
-//! An order may contain secrets, so it is always stored encrypted: as a specification before
-//! signing, and as an envelope afterwards.
+//! A request may contain secrets, so it is always stored encrypted: as a specification before
+//! signing, and as a signed envelope afterwards.
 
 use crate::confirmations::{OpenOrder, OrderKind};
 use crate::limits::{MAX_AGENT_AUTOMATED_TRIALS, MAX_AGENT_TRIALS};
@@ -11,7 +11,7 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// A test run order that has not been signed yet.
+/// A test run request that must be signed before it is sent to its agent.
 #[derive(Debug)]
 pub struct UnsignedTrial {
     pub organisation_id: OrganisationId,
@@ -23,8 +23,8 @@ pub struct UnsignedTrial {
     pub preview: bool,
 }
 
-/// Returns the unexpired orders that need signing across all organisations, up to each agent's
-/// concurrency limit.
+/// Returns the unexpired test run requests that need signing across all organisations, up to each
+/// agent's concurrency limit.
 ///
 /// Interactive requests take priority over automated tests.
 pub async fn list_unsigned(
@@ -69,7 +69,8 @@ pub async fn list_unsigned(
         .collect()
 }
 
-/// Stores an order's signed envelope. Returns `false` if another scheduler signed it first.
+/// Stores the signed form of a test run request. Returns `false` if another scheduler signed it
+/// first.
 pub async fn store_envelope(
     tx: &mut Tx,
     keys: &Keys,
@@ -84,7 +85,7 @@ pub async fn store_envelope(
         == 1)
 }
 
-/// Returns the signed orders that the given agents have not yet completed.
+/// Returns the signed test run requests that the given agents have not yet completed.
 pub async fn list_open_orders(
     tx: &mut Tx,
     keys: &Keys,

@@ -47,7 +47,7 @@ pub async fn get(
 /// Deletes a test run's previews, and rejects any that arrive later.
 ///
 /// Results are cleared too, because they contain samples of the response body. They are set to
-/// empty rather than `NULL` so that the orders still count as complete.
+/// empty rather than `NULL` so that the test run still counts as complete.
 pub async fn delete(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,4 +1,4 @@
-//! Tests for assignments and assignment sets.
+//! Tests for assigning monitors to agents, and for the signed assignment lists sent to each agent.
 
 use crate::at;
 use crate::fleet::{create_test_fleet, insert_region};

@@ -1,4 +1,5 @@
-//! Tests that upgrading removes the secrets that the second release stored in plain text.
+//! Tests that upgrading removes secrets that were stored in plain text by the product's second
+//! release.
 
 use crate::at;
 use crate::fleet::{TestFleet, create_test_fleet};
@@ -191,8 +192,8 @@ async fn background_redaction_removes_secrets_from_responses() {
             step.write(&mut tx).await.unwrap();
         }
 
-        // The six values that quoted the message are redacted. The other seven are handled by the
-        // startup migration.
+        // Redaction cleans the six stored copies of the error message. The remaining seven secrets
+        // are removed by the startup migration.
         assert_eq!(count_exposed_secrets(&mut tx, series).await, (13, 7));
         let day = segments::get(&mut tx, series, 0).await.unwrap().unwrap();
         let row = tx.fetch_optional("SELECT sample FROM checks", params![]).await.unwrap().unwrap();

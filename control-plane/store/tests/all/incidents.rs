@@ -302,7 +302,7 @@ async fn missing_results_leave_incident_open() {
     .await;
 }
 
-/// Returns the pending notification intents, ordered by due time.
+/// Returns the notifications that are waiting to be sent, ordered by due time.
 async fn pending_intents(tx: &mut Tx, fleet: &TestFleet) -> Vec<Intent> {
     let pending = intents::list_pending(tx, fleet.organisation_id, 9).await.unwrap();
     pending.into_iter().map(|row| row.intent).collect()

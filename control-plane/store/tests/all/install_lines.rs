@@ -1,5 +1,5 @@
-//! Migration 0041 removes the install commands, and so the enrolment tokens, that version 0.4.0
-//! stored in the audit log.
+//! Tests migration 0041, which removes the install commands that version 0.4.0 stored in the audit
+//! log, because they contain enrolment tokens.
 
 use crate::keys::random_keys;
 use hyperverge_control_base::clock;
@@ -60,7 +60,8 @@ async fn assert_one_scrubbed_entry(store: &Store) {
     assert_eq!(Value::Object(entry.changes.clone()), json!({ "region": [null, "eu-west"] }));
 }
 
-/// Searches SQLite's database file and write-ahead log, or PostgreSQL's file for the table.
+/// Returns `true` if the token appears in SQLite's database file or write-ahead log, or in
+/// PostgreSQL's data file for the audit log.
 async fn is_token_on_disk(store: &Store) -> bool {
     const SQLITE_FILE: &str = "SELECT file FROM pragma_database_list WHERE name = 'main'";
     const POSTGRES_TABLE: &str =
@@ -90,7 +91,8 @@ async fn migration_erases_existing_tokens_from_entries_and_files() {
                 ("DROP TRIGGER audit_log_scrub_install_line ON audit_log", POSTGRES_MIGRATION)
             }
         };
-        // Finish the upkeep of earlier migrations, which would otherwise erase the token too.
+        // Run the cleanup queued by earlier migrations first, so that only the migration under test
+        // can erase the token.
         run_upkeep(&store).await;
         execute(&store, drop_trigger).await;
         insert_old_entry(&store).await;

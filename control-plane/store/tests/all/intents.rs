@@ -1,4 +1,4 @@
-//! Tests for scheduling, postponing and completing notification intents.
+//! Tests for scheduling, postponing and completing pending notifications.
 
 use crate::at;
 use hyperverge_control_base::clock;

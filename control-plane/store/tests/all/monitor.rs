@@ -10,7 +10,7 @@ use hyperverge_control_store::assignments::{self, Assignment};
 use hyperverge_control_store::{Tx, agents, monitors};
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// A one-second check interval, so that slot `k` is due at `k` seconds.
+/// A one-second check interval, so that check number `k` is due at `k` seconds.
 pub(crate) const INTERVAL: TimeDelta = TimeDelta::from_secs(1);
 
 /// Inserts a monitor and assigns it to every region, starting at `first_slot`.

@@ -22,7 +22,8 @@ fn is_full_size() -> bool {
     std::env::var_os("HYPERVERGE_TEST_FULL_SIZE").is_some()
 }
 
-/// Returns `full` in the full-size campaign, and `small` in `make test-system`.
+/// Returns `full_size` if `HYPERVERGE_TEST_FULL_SIZE` is set, and `small_size` in a normal
+/// `make test-system` run.
 fn pick_size(small: usize, full: usize) -> usize {
     if is_full_size() { full } else { small }
 }

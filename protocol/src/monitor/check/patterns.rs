@@ -26,7 +26,8 @@ impl PatternUsage {
 impl Problems {
     /// Checks that `source` is a valid pattern and fits within the budget.
     pub(super) fn check_pattern(&mut self, field: &str, source: &str) {
-        // The monitor has already been rejected, so don't waste time compiling more patterns.
+        // The pattern limits are already exceeded and reported, so don't waste time compiling more
+        // patterns.
         if !self.pattern_usage.is_within_budget() {
             return;
         }
@@ -36,7 +37,8 @@ impl Problems {
         }
     }
 
-    /// Charges compiled patterns to the budget. Only the first field to exceed it is reported.
+    /// Counts compiled patterns towards the monitor's limits. Only the first field to exceed a
+    /// limit is reported.
     pub(crate) fn charge_patterns(&mut self, field: &str, patterns: &[&Pattern]) {
         if !self.pattern_usage.is_within_budget() {
             return;

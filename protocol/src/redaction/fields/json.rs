@@ -54,8 +54,9 @@ impl JsonScanner<'_> {
         }
     }
 
-    /// Scans a string, which may contain embedded text in another format. Its secrets can only be
-    /// restored if the rest of the string is unchanged.
+    /// Scans a JSON string, which may contain embedded text in another format. When a redacted
+    /// document is edited, secrets in this string can only be restored if the rest of the string is
+    /// unchanged.
     fn scan_string(&mut self, range: Range<usize>, path: PathHash) {
         let inner = &self.text[range.clone()];
         let spans = text::spans(inner, 0, true);
@@ -104,8 +105,8 @@ impl JsonScanner<'_> {
     }
 
     fn scan_object(&mut self, mut pos: usize, path: PathHash) -> usize {
-        // Secrets in GraphQL variables are tied to the query, because the query determines how they
-        // are used.
+        // Include the GraphQL query in the path of each secret variable, because the query
+        // determines how the secret is used.
         let mut query = None;
         let mut variables = 0..0;
         // Also detect name-value pairs such as `{"name": "password", "value": "…"}`.

@@ -56,8 +56,8 @@ pub(super) fn named_value(text: &str, word: &Range<usize>) -> Option<Range<usize
     if is_inside_tag { tag_value(text, name_end) } else { None }
 }
 
-/// Returns the range of a multipart part's content. `from` is an offset in the part's last header
-/// line.
+/// Returns the range of a multipart part's content. `header_offset` is a position in the part's
+/// last header line.
 fn multipart_content(text: &str, from: usize) -> Option<Range<usize>> {
     let head = &text[from..];
     let header_ends = ["\r\n\r\n", "\n\n"]
@@ -69,8 +69,8 @@ fn multipart_content(text: &str, from: usize) -> Option<Range<usize>> {
     Some(start..start + content[..end].trim_end_matches('\r').len())
 }
 
-/// Returns the range of the value after offset `from`. This is a `value` or `content` attribute, a
-/// `<value>` element, or else the element's own text.
+/// Returns the range of the value after offset `name_end`. This is a `value` or `content`
+/// attribute, a `<value>` element, or else the element's own text.
 fn tag_value(text: &str, from: usize) -> Option<Range<usize>> {
     let tag_end = from + text[from..].find('>')?;
     let tag = &text[from..tag_end];

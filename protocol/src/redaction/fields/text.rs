@@ -131,7 +131,7 @@ impl TextScanner<'_> {
         end > 0 && self.text.contains(&format!("{}:", &value[..=end]))
     }
 
-    /// If a quoted value starts at `from`, returns the offset just past its closing quote.
+    /// If a quoted value starts at `value_start`, returns the offset just past its closing quote.
     fn quoted_value_end(&self, from: usize) -> Option<usize> {
         let value = &self.text[from..];
         let backslashes = value.len() - value.trim_start_matches('\\').len();
@@ -150,7 +150,7 @@ impl TextScanner<'_> {
         }
     }
 
-    /// Returns the end of the line that contains `from`, or of the key-value pair if
+    /// Returns the end of the line that contains `start`, or of the key-value pair if
     /// `stop_at_ampersand` is set.
     fn line_end(&self, from: usize, stop_at_ampersand: bool) -> usize {
         let mut chars = self.text[from..].char_indices();

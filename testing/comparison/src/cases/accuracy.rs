@@ -20,7 +20,7 @@ use std::time::Duration;
 
 /// The target's response delay, in microseconds.
 pub(super) const DELAY_US: u64 = 20_000;
-/// Every nth check goes to the delay server.
+/// One in this many checks goes to the server with known response delays.
 const DELAYED_TARGET_STRIDE: u32 = 10;
 
 /// Returns the specification of monitor `index` in the mixed workload.

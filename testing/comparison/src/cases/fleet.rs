@@ -1,8 +1,8 @@
 //! Checks that 10,000 monitors with a 10-second interval all start within one interval, are evenly
-//! spread and miss no slots.
+//! spread and miss no checks.
 //!
-//! Arrival times come from the target's log. Lateness is the wall-clock time from a slot's due time
-//! to nginx's response, with millisecond resolution.
+//! Arrival times come from the target's log. Lateness is the wall-clock time from when a check is
+//! due to nginx's response, with millisecond resolution.
 
 use super::Fixture;
 use super::requests::{http_spec, summarise_run};

@@ -178,7 +178,8 @@ async fn compare(fixture: &Fixture, comparison: &Comparison) -> anyhow::Result<T
         (plugin.as_str(), &measurements.plugin),
     ];
 
-    // The baselines always send requests, even when the other probers only connect.
+    // Measure the two baseline rows per request, because the baseline client sends HTTP requests
+    // even when the other probers only connect.
     for (index, (name, windows)) in rows.into_iter().enumerate() {
         let cost_per_check = if index < 2 {
             |window: &Window| window.cpu_us_per_request()

@@ -57,8 +57,9 @@ impl Comparison<'_> {
         for (status, response) in object_entries(old) {
             let matching: Vec<_> = match new.get(status) {
                 Some(updated) => vec![(status, updated)],
-                // `default` covered every status without its own response. Ignore 304, which is
-                // only sent to clients that use `If-None-Match`.
+                // The old `default` response covered every status that wasn't listed, so compare it
+                // with each newly listed status. Skip 304, which is only sent to clients that use
+                // `If-None-Match`.
                 None if status == "default" => object_entries(new)
                     .filter(|(status, _)| old.get(status).is_none() && *status != "304")
                     .collect(),

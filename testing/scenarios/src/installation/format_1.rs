@@ -1,4 +1,4 @@
-//! Creates one of each kind of object that format 1 stores.
+//! Creates one of each kind of object that exists in storage format version 1.
 
 use super::{RECORDED_TARGET_IP, REGIONS};
 use crate::{EMAIL_CHANNEL, Testbed, WEBHOOK_CHANNEL, clock, targets};

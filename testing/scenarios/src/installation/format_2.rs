@@ -31,7 +31,8 @@ pub struct Credentials {
     pub ping_path: String,
 }
 
-/// Adds format 2 data to the installation created by [`super::populate()`].
+/// Adds the data introduced in storage format 2 to the installation created by
+/// [`super::populate()`].
 pub async fn populate_format_2(testbed: &Testbed) -> Result<Credentials> {
     create_status_page(testbed).await?;
     subscribe(testbed).await?;

@@ -56,9 +56,9 @@ pub struct Recording {
     /// When the agents stopped, in RFC 3339 format.
     #[serde(rename = "away_until")]
     pub agents_stopped_at: String,
-    /// Recorded credentials, for format 2 and later.
+    /// Credentials issued during the recording. Only present for storage format 2 and later.
     pub credentials: Option<Credentials>,
-    /// A recorded enrolment token, for format 4 and later.
+    /// An enrolment token issued during the recording. Only present for storage format 4 and later.
     pub enrollment_token: Option<RecordedToken>,
     /// The recorded API responses, keyed by path.
     #[serde(rename = "answers")]

@@ -14,8 +14,8 @@ use std::process::Command;
 
 /// Allows upgraded agents to reach the test's targets on 127.0.0.1, but not the recorded targets.
 const AGENT_EGRESS_ENV: (&str, &str) = ("HYPERVERGE_EGRESS__ALLOW", "127.0.0.1/32");
-/// Retains corrections for longer than the default 400 days. This isn't in [`SETTINGS`], because
-/// format 1 doesn't support the key.
+/// Retains uptime corrections for longer than the default 400 days. This isn't in [`SETTINGS`],
+/// because releases that use storage format 1 don't support the setting.
 const UPTIME_RETENTION_ENV: (&str, &str) = ("HYPERVERGE_RETENTION__UPTIME_DAYS", "3650");
 const ENROLLMENT_FILE: &str = "state/enrollment.json";
 

@@ -21,7 +21,7 @@ pub async fn pack(
 ) -> Result<Recording> {
     testbed.control_plane.terminate().await?;
     let control_plane_stopped_at = clock::timestamp();
-    // This sleep is the outage itself, so there is no condition to wait for.
+    // Sleep for a fixed time to simulate a control plane outage. There is no event to wait for.
     tokio::time::sleep(OFFLINE_DURATION).await;
     let agents_stopped_at = clock::timestamp();
     for agent in &mut testbed.agents {

@@ -51,7 +51,7 @@ async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()
     while killed < kills || backlog.0 >= kills * RESULTS_PER_KILL {
         ensure!(killed < kills + MAX_EXTRA_RUNS, "nothing was packed while processes were killed");
         testbed.control_plane.start().await?;
-        // This sleep randomises the time of the kill, so there is no condition to wait for.
+        // Sleep for a random time, so that each kill interrupts compaction at a different point.
         let extra_ms = u64::try_from(killed - kills).map_or(0, |extra| 1_000 << extra);
         tokio::time::sleep(Duration::from_millis(rng.random_range(UPTIME_RANGE_MS) + extra_ms))
             .await;

@@ -12,7 +12,7 @@ use std::time::Duration;
 use uuid::Uuid;
 
 const REGIONS: [&str; 3] = ["ap-south", "eu-west", "us-east"];
-/// Long enough for two rounds of scheduled checks.
+/// Long enough for every region to run two scheduled checks.
 const TIMEOUT: Duration = Duration::from_secs(150);
 
 /// Starts a testbed with a monitor that each region checks once a minute, and waits until it is up.
@@ -26,7 +26,8 @@ async fn start_with_monitor() -> Result<(Testbed, String)> {
     Ok((testbed, monitor))
 }
 
-/// Waits until all of the monitor's confirmation rounds have finished, and returns their orders.
+/// Waits until all of the monitor's confirmation checks have finished, and returns the results by
+/// region.
 async fn wait_for_confirmations(
     database: &Database,
     monitor: Uuid,

@@ -12,8 +12,8 @@ const REGIONS: [&str; 2] = ["eu-west", "us-east"];
 const TIMEOUT: Duration = Duration::from_secs(60);
 const DOWNTIME: Duration = Duration::from_secs(15);
 const REPORTING_PERIOD: Duration = Duration::from_secs(5);
-/// Shorter than the 30 seconds that three missed heartbeats take, because the restarted control
-/// plane tells agents that their connection is gone.
+/// How long agents have to reconnect. This is less than the 30 seconds of three missed heartbeats,
+/// because the restarted control plane tells agents that their connection is gone.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -26,13 +26,13 @@ async fn backlog_is_delivered_after_control_plane_outage() -> Result<()> {
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
 
     testbed.control_plane.kill().await?;
-    // This sleep is the outage itself, so there is no condition to wait for.
+    // Sleep for a fixed time to simulate a control plane outage. There is no event to wait for.
     tokio::time::sleep(DOWNTIME).await;
     testbed.control_plane.start().await?;
     testbed.wait_for_results(&monitor, &REGIONS, REPORTING_PERIOD, RECONNECT_TIMEOUT).await?;
 
-    // Count the stored slots. The first results after reconnecting are old, so a reporting region
-    // may not have caught up yet.
+    // Wait for enough stored results to cover the outage. Agents send old results first after
+    // reconnecting, so a region that is reporting may not have caught up yet.
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     let min_slots = usize::try_from(DOWNTIME.as_secs())?;
     poll_until("more slots are stored than the absence had", TIMEOUT, async || {

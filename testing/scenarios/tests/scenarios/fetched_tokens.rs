@@ -33,8 +33,8 @@ async fn fetched_oauth_tokens_do_not_leak() -> Result<()> {
     for (length, status) in
         TOKEN_LENGTHS.into_iter().flat_map(|len| STATUSES.map(|status| (len, status)))
     {
-        // The client secret must not contain the canary, or redacting it could also hide a leaked
-        // token.
+        // The client secret must not contain the `CANARY` marker, or redacting the secret could
+        // also hide a leaked token.
         let auth = json!({ "oauth2": {
             "token_url": format!("http://{provider}/{length}"),
             "client_id": format!("client-{status}"), "client_secret": "made-up",

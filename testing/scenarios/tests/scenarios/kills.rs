@@ -63,7 +63,7 @@ async fn random_kills_lose_no_results_or_alerts() -> Result<()> {
     for kill in 0..KILL_COUNT {
         update_target_state(&testbed, kill);
         kill_random_process(&mut testbed, &mut rng).await?;
-        // This sleep randomises the time of the next kill, so there is no condition to wait for.
+        // Sleep for a random time, so that kills happen at unpredictable points.
         tokio::time::sleep(Duration::from_millis(rng.random_range(KILL_INTERVAL_MS))).await;
     }
 
@@ -134,8 +134,8 @@ async fn wait_until_settled(database: &Database) -> Result<()> {
     .await
 }
 
-/// Checks that both channels received the opening and resolution of every alerted incident, and
-/// returns the number of incidents. The opening may be included in the resolution.
+/// Checks that both channels received an alert and a recovery notification for every alerted
+/// incident, and returns the number of incidents. The two may be combined into one message.
 async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Result<usize> {
     let deliveries = database.deliveries().await?;
     let dead_letters: Vec<_> =
@@ -146,8 +146,8 @@ async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Resu
     let is_alerted_monitor =
         |incident: &&IncidentRow| incident.subject_kind == "monitor" && incident.paged;
     let paged: Vec<_> = incidents.iter().filter(is_alerted_monitor).collect();
-    // Each monitor had two outages of eight kills each. They form one or two incidents, depending
-    // on which processes were killed in between.
+    // Each monitor had two outages, each spanning eight process kills. The outages form one or two
+    // incidents, depending on which processes were killed in between.
     ensure!(paged.len() >= MONITORS.len(), "the outages paged nobody: {incidents:?}");
 
     let webhooks = testbed.receiver()?.webhooks()?;
@@ -164,8 +164,8 @@ async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Resu
     Ok(paged.len())
 }
 
-/// Checks that both channels received the opening and resolution of `incident`, either directly or
-/// through its group's lead incident.
+/// Checks that both channels received an alert and a recovery notification for `incident`, either
+/// directly or as part of its incident group.
 fn verify_notified(testbed: &Testbed, incident: &IncidentRow, webhooks: &[Webhook]) -> Result<()> {
     let notified_directly =
         testbed.notification_kinds(&incident.id.to_string())?.iter().any(|kinds| !kinds.is_empty());

@@ -16,8 +16,8 @@ use hyperverge_e2e::{Testbed, TestbedConfig, clock};
 use serde_json::{Value, json};
 
 const INLINE_SECRET: &str = "entered";
-/// This name is long enough that the Alertmanager channel uses the secret as a token rather than a
-/// password.
+/// Name of the file-backed secret. It is deliberately long, because the Alertmanager fixture uses
+/// long secrets as tokens and short ones as passwords.
 const FILE_SECRET: &str = "from_a_file_that_the_operator_has_allowed";
 /// The prefix of the initial value. Prefixes aren't secret, so monitors can assert on them.
 const OLD_PREFIX: &str = "initial";

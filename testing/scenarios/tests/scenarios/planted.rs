@@ -54,8 +54,8 @@ impl EchoTargets {
             })?,
             token_api: targets::start_tcp_server(localhost, |request| {
                 let length = request.split(['/', '?']).nth(1).and_then(|part| part.parse().ok());
-                // Make the token differ from the monitor's secrets, so that it is only known from
-                // running the flow.
+                // Make the token differ from the monitor's configured secrets, so that the agent
+                // can only learn it from this response.
                 let token =
                     canary_secret(length.unwrap_or(0)).replace(CANARY, &format!("-{CANARY}"));
                 let body = json!({ "token": token, "request": request }).to_string();

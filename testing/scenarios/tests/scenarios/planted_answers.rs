@@ -25,7 +25,8 @@ fn start_banner_server(line: String) -> Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
-        // Keep the connections open, because closing one could discard the line.
+        // Keep the connections open, because closing a socket could discard the banner before the
+        // client reads it.
         let connections = listener
             .incoming()
             .flatten()

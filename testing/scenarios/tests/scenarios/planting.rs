@@ -61,8 +61,8 @@ pub(crate) async fn create_canary_channels(
     Ok(ids)
 }
 
-/// Sends a test notification to a receiver that echoes it, and checks that the result contains no
-/// canary.
+/// Sends a test notification to a receiver that echoes it, and checks that the result doesn't leak
+/// a test secret.
 pub(crate) async fn send_test_notification(testbed: &Testbed, channel: &str) -> Result<()> {
     let result: Value =
         testbed.client.post(&format!("channels/{channel}/test"), &json!({})).await?;

@@ -18,8 +18,8 @@ use std::time::Duration;
 
 /// The recorded monitor's secret, which version 0.1.0 stored in plain text.
 const TOKEN: &str = "a-token";
-/// The exact API differences that are expected because charts now show the sum of the phases (see
-/// `docs/upgrades.md`).
+/// The exact API differences that are expected after an upgrade, because charts show response time
+/// as the sum of the request phases (see `docs/upgrades.md`).
 const EXPECTED_DIFFERENCES: &str = include_str!("../../released/format-2/corrected.txt");
 /// For this long after a recording, the API treats the stopped agents as lagging, and therefore
 /// reports healthy monitors as `unknown`.
@@ -70,15 +70,16 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
     let archive = Release::for_format(format)?.dir.join(archive);
     let (mut testbed, recorded) = installation::open(&archive).await?;
     if let Some(token) = &recorded.enrollment_token {
-        // Proves that the search after the upgrade is able to find the token.
+        // Confirm that the search finds the token before the upgrade, so that not finding it
+        // afterwards is meaningful.
         let locations = token.find_in_database(&testbed).await?;
         ensure!(!locations.is_empty(), "the recording should contain a plain-text enrolment token");
     }
 
     testbed.control_plane.set_roles(Some(API_ROLE));
     let database = testbed.control_plane.database_path();
-    // Only upgrades from formats 1 and 2 encrypt data, so only they wait for an older control plane
-    // to exit.
+    // Only upgrades from storage formats 1 and 2 wait for an older control plane to exit, because
+    // they have to encrypt existing data.
     if database.exists() && format < 3 {
         start_with_database_in_use(&mut testbed.control_plane, &database).await?;
     } else {

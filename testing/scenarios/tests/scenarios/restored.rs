@@ -89,7 +89,7 @@ fn acks_by_agent(testbed: &Testbed) -> Result<Vec<Vec<BatchAck>>> {
     testbed.agents.iter().map(|agent| read_acks(&agent.log_path())).collect()
 }
 
-/// Checks that every slot in the range covered by `batches` is stored exactly once.
+/// Checks that every scheduled check in the range covered by `batches` is stored exactly once.
 fn verify_slots_stored(
     batches: &[BatchAck],
     region: &str,

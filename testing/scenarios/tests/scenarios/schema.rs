@@ -37,8 +37,8 @@ async fn responses_to_generated_requests_match_schema() -> Result<()> {
 
     let (mut testbed, _) = installation::open(Path::new(INSTALLATION_ARCHIVE)).await?;
     testbed.control_plane.set_roles(Some(API_ROLE));
-    // Let the hooks send wrong passwords from a different client address, so that the test can
-    // always sign in again.
+    // Trust forwarded addresses, so that the Schemathesis hooks can send wrong passwords from a
+    // different client address without locking the test out.
     testbed.control_plane.set_env("HYPERVERGE_SERVER__TRUSTED_PROXIES", "127.0.0.1");
     // Mark the stored agents as offline. They aren't running, so requests for checks would wait for
     // them.

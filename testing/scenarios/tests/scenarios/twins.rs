@@ -70,8 +70,8 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
     let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
         layout: Deployment::TwoReplicas,
-        // Wait long enough for all regions, because a late region would escalate the outage's
-        // scope.
+        // Delay the alert until all regions have failed, because a region that fails later would
+        // widen the outage.
         control_plane_env: vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "4s")],
         ..TestbedConfig::default()
     };
@@ -168,8 +168,8 @@ async fn wait_for_incidents(
     .await
 }
 
-/// Waits until each channel has received `kinds` since `before`, all for the same incident. Returns
-/// that incident's ID.
+/// Waits until each channel has received notifications of the given `kinds` since `checkpoint`, all
+/// for the same incident. Returns that incident's ID.
 async fn wait_for_notifications(
     testbed: &Testbed,
     before: &Checkpoint,

@@ -124,7 +124,7 @@ impl Agent {
 }
 
 impl Process {
-    /// Runs one iteration of the engine loop and the link loop.
+    /// Runs one iteration of the agent's check scheduling loop and its connection loop.
     fn tick(&mut self, host: &mut HostContext<'_>) {
         let clocks = self.now(host.boot, host.now);
         self.schedule.handle_timeout(clocks);
@@ -162,8 +162,8 @@ impl Process {
                     };
                     host.actions.push(Action::Probe { ticket: due.ticket, check });
                 }
-                // Only report missed slots once the clock is synchronised, because boot-relative
-                // slots mean nothing to the control plane.
+                // Only report missed checks once the clock is synchronised, because the control
+                // plane can't interpret times relative to the agent's boot.
                 Effect::Missed(missed) if dated => self.batcher.handle_missed(missed, boot_ms),
                 Effect::Missed(_) => {}
             }

@@ -19,18 +19,18 @@ use std::sync::Arc;
 pub use process::Process;
 pub use spool::Disk;
 
-/// One agent's assignment set, as stored by the control plane.
+/// The monitors assigned to one agent, as stored by the control plane.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AgentSet {
     pub version: i64,
-    /// The version in which the content last changed.
+    /// The version at which the list of assignments last changed.
     pub content_version: i64,
-    /// When the set was issued, in milliseconds of control plane time.
+    /// When the assignments were issued, in milliseconds of control plane time.
     pub issued_at: i64,
     pub assignments: Vec<SetEntry>,
 }
 
-/// One monitor assignment within a set.
+/// The schedule of one monitor that is assigned to an agent.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SetEntry {
     pub monitor: MonitorIndex,
@@ -38,7 +38,7 @@ pub struct SetEntry {
     pub anchor_ms: i64,
     pub interval_ms: i64,
     pub first_slot: i64,
-    /// When the first check is due, if that is after the start of its slot.
+    /// When the first check is due, if it is delayed past its regular scheduled time.
     pub first_due_ms: Option<i64>,
 }
 
@@ -91,11 +91,11 @@ pub struct Check {
     pub monitor: MonitorIndex,
     pub revision: u64,
     pub slot: i64,
-    /// The confirmation round that this check belongs to, if any.
+    /// Set if this is an extra check that the control plane requested to confirm a state change.
     pub confirmation: Option<ConfirmationCheck>,
     pub due_ms: i64,
-    /// Start time in microseconds, using the agent's estimate of control plane time, or the boot
-    /// clock if `undated` is set.
+    /// Start time in microseconds, using the agent's estimate of control plane time, or the time
+    /// since boot if `uses_boot_clock` is set.
     pub started_us: i64,
     pub undated: bool,
 }

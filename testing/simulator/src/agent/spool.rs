@@ -25,7 +25,8 @@ const BATCHES_PER_SEGMENT: u64 = 64;
 pub struct Disk {
     pub spool: Spool,
     pub batches: BTreeMap<(Lane, u64), Arc<ResultBatch>>,
-    /// Sealed batches containing rows that are due after the spool's `complete_through` watermark.
+    /// Stored batches with results that were scheduled after `complete_through`, the time up to
+    /// which all results are known to be in the spool.
     batches_past_watermark: Vec<Arc<ResultBatch>>,
     sealed_count: u64,
     pub set: Option<Arc<AgentSet>>,
@@ -44,7 +45,7 @@ impl Disk {
         }
     }
 
-    /// Returns the slots that earlier processes have already accounted for.
+    /// Returns which scheduled checks were already reported before the agent restarted.
     pub(super) fn resume(&self) -> ResumeState {
         let complete_through = self.spool.complete_through_ms();
         let mut resume =
@@ -58,8 +59,8 @@ impl Disk {
         resume
     }
 
-    /// Assigns a batch number to `draft` and stores it. If the spool is full, returns the missed
-    /// slots instead.
+    /// Assigns a batch number to `draft` and stores it. If the spool is full, returns the dropped
+    /// checks as missed ranges instead.
     pub(super) fn seal(
         &mut self,
         draft: DraftBatch,
@@ -150,8 +151,8 @@ impl Disk {
         self.batches.remove(&(lane, number))
     }
 
-    /// Aligns a lane with the batch number that the control plane expects. Returns `true` if no
-    /// batches were lost.
+    /// Aligns the batch numbering of one spool queue (`lane`) with the number that the control
+    /// plane expects next. Returns `true` if no batches were lost.
     pub(super) fn reconcile(&mut self, lane: Lane, expected: Option<u64>) -> bool {
         let Some(expected) = expected else { return true };
         matches!(

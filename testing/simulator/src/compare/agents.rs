@@ -43,7 +43,7 @@ impl FaultGenerator<'_> {
         vec![fault]
     }
 
-    /// Makes the agents in less than a quorum of regions report false failures. In a quarter of
+    /// Makes agents report false failures, in too few regions to reach the quorum. In a quarter of
     /// cases, most other regions are partitioned at the same time.
     pub(super) fn false_failures(mut self, kinds: &[&'static str]) -> Vec<Value> {
         let count = self.fleet.region_count();

@@ -12,10 +12,11 @@ use serde_json::json;
 const WARM_UP_MS: i64 = 180_000;
 /// Maximum random delay between the end of the warm-up and the fault.
 const MAX_START_JITTER_MS: i64 = 60_000;
-/// Distance between the case seeds of consecutive campaigns.
+/// Multiplier used to derive per-case seeds, so that consecutive base seeds don't generate the same
+/// cases.
 const SEED_STRIDE: u64 = 1_000_003;
 
-/// A generated fault scenario on which the contenders are scored.
+/// A generated fault scenario on which the alerting systems are scored.
 #[derive(Debug, Clone)]
 pub struct Case {
     /// Zero-based index of the case.
@@ -25,8 +26,8 @@ pub struct Case {
 }
 
 impl Case {
-    /// Generates case `number` of the campaign for `seed`. Numbers from [`CAMPAIGN_SIZE`] upwards
-    /// continue with the following seeds.
+    /// Generates the case with index `number`. The seed starts at `seed` and increases by one every
+    /// [`CAMPAIGN_SIZE`] cases.
     pub fn generate(seed: u64, number: u64) -> Result<Self, ScenarioError> {
         let seed = seed.wrapping_add(number / CAMPAIGN_SIZE);
         let index = number % CAMPAIGN_SIZE;
@@ -65,8 +66,8 @@ impl Case {
             entry.insert("interval".into(), format!("{}ms", config.interval_ms).into());
             if let Some(region) = config.single_region {
                 entry.insert("regions".into(), json!([region]));
-                // Remove the quorum policy, since a single region can't supply two votes and
-                // single-location systems have no quorum.
+                // Remove the quorum policy, because one region can't reach a quorum of two, and
+                // systems that probe from one location have no quorum.
                 entry.remove("policy");
             }
         }

@@ -26,14 +26,15 @@ use crate::rules::{
 use crate::scenario::{Scenario, ScenarioError, to_millis};
 use crate::world::{Options, RetryPolicy, World};
 
-/// The alerts that one contender sent in a case, and the probes it used.
+/// The alerts that one alerting system sent during a scenario, and the number of probes it used.
 #[derive(Debug)]
 pub(super) struct ContenderRun {
     pub(super) name: String,
-    /// Describes the observations that the contender was given, if it didn't run its own probes.
+    /// Describes which of HyperVerge's check results the alerting system was given, or `None` if it
+    /// ran its own probes.
     pub(super) observation_source: Option<&'static str>,
     pub(super) pages: Vec<SentAlert>,
-    /// Number of probes that the contender ran or whose results it used.
+    /// Number of probes that the alerting system ran or whose results it used.
     pub(super) probes: u64,
 }
 

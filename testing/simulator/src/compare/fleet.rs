@@ -18,8 +18,8 @@ pub(super) struct FleetShape {
     pub(super) region_range: (i64, i64),
     /// The `policy.quorum` used by every monitor.
     pub(super) quorum: Value,
-    /// Number of regions with faulty agents, for faults that affect a quorum of agents. Otherwise
-    /// 0.
+    /// Number of regions whose agents are made faulty. Zero unless the fault is meant to break
+    /// enough agents to form a quorum.
     pub(super) faulty_regions: i64,
 }
 

@@ -17,8 +17,8 @@ pub struct MissedGoal {
     pub pages: u64,
 }
 
-/// Returns the goals missed by HyperVerge, whose score is first in `scores`. The delay goal applies
-/// to the whole campaign, so it isn't checked here.
+/// Returns the goals that HyperVerge missed in one case. HyperVerge's score must be first in
+/// `scores`. The alert delay goal is measured across all cases, so it isn't checked here.
 pub(super) fn missed_goals(
     number: u64,
     case: &Case,

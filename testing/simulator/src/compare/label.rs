@@ -44,19 +44,20 @@ pub struct Label {
     pub from: i64,
     /// When the fault ends, in milliseconds since the start of the run.
     pub until: i64,
-    /// The target alert delay. Only set if this is the only fault and it affects every check.
+    /// How soon the alert should arrive. Only set if the scenario has a single fault, with a
+    /// failure rate of 100%.
     pub target_delay: Option<TargetDelay>,
     /// Whether checks fail immediately, rather than after a timeout or a slow response.
     pub fails_immediately: bool,
 }
 
-/// The target delay for an alert, in milliseconds: one region's share of the interval, plus two
-/// seconds, plus the time that the checks take to fail.
+/// How soon an alert should arrive, in milliseconds: the check interval divided by the number of
+/// regions, plus two seconds, plus the time that the checks take to fail.
 ///
-/// Regions are staggered across the interval, but only failing regions can detect the fault. If
-/// three of five regions fail, the target therefore uses a third of the interval. No rule could
-/// achieve a fifth, because most fifths pass before any failure has been observed. The target still
-/// assumes that the failing regions are evenly spaced, although healthy regions leave gaps.
+/// Regions run their checks at staggered times, but only failing regions can detect the fault. If
+/// three of five regions fail, the interval is therefore divided by three. Dividing by five would
+/// be unachievable, because usually no failure has been observed by then. The target still assumes
+/// that the failing regions are evenly spaced, although healthy regions leave gaps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TargetDelay {
     /// The target when the interval is divided among the failing regions.
@@ -66,7 +67,7 @@ pub struct TargetDelay {
     pub all_regions_ms: i64,
 }
 
-/// Computes the label for the faults in `world`.
+/// Computes the ground truth for the faults in `world`.
 pub(super) fn from_world(world: &World) -> Label {
     let extents = &world.truth.effects;
     let from = extents.iter().map(|extent| extent.from).min().unwrap_or(0);

@@ -40,20 +40,20 @@ pub use table::render_tables;
 /// Number of faults generated from each seed, divided equally among the fault kinds.
 pub const CAMPAIGN_SIZE: u64 = 640;
 
-/// The results of one or more comparison campaigns.
+/// The results of comparing the alerting systems over one or more seeds.
 #[derive(Debug, Clone, Serialize)]
 pub struct Comparison {
-    /// The seed of the first campaign.
+    /// The first seed that was run.
     pub seed: u64,
-    /// Number of campaigns started, including a final partial one.
+    /// Number of seeds used, including a final seed for which only some faults were run.
     pub seeds: u64,
     pub faults: u64,
     #[serde(rename = "burst_probes")]
     pub confirmation_probes: u64,
-    /// Results for each contender when it runs its own probes, with HyperVerge first.
+    /// Results for each alerting system when it runs its own probes, with HyperVerge first.
     pub standings: Vec<RuleSummary>,
-    /// Results for the other contenders when given HyperVerge's observations, including
-    /// confirmation checks.
+    /// Results for the other alerting systems when they are given HyperVerge's check results,
+    /// including confirmation checks.
     #[serde(rename = "shown")]
     pub shared_probe_standings: Vec<RuleSummary>,
     /// The cases in which HyperVerge missed a goal.
@@ -61,8 +61,8 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Returns `true` if HyperVerge missed a required alert, or alerted on an agent fault that
-    /// affected less than a quorum.
+    /// Returns `true` if HyperVerge missed a required alert, or sent a false alert because of
+    /// faulty agents that were too few to form a quorum.
     pub fn has_missed_goal(&self) -> bool {
         let hyperverge = self.standings.first();
         hyperverge.is_some_and(|standing| {
@@ -72,7 +72,7 @@ impl Comparison {
     }
 }
 
-/// One case and every contender's score for it.
+/// A generated fault scenario, with each alerting system's score for it.
 #[derive(Debug)]
 struct ScoredCase {
     case: Case,
@@ -82,7 +82,7 @@ struct ScoredCase {
     shared_probe_scores: Vec<RuleScore>,
 }
 
-/// Selects which contenders run the cases.
+/// Selects which alerting systems take part in the comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ContenderSet {
     All,
@@ -90,7 +90,7 @@ pub enum ContenderSet {
     HyperVergeOnly,
 }
 
-/// Runs `faults` cases in parallel, starting with the campaign for `seed`.
+/// Generates `faults` fault scenarios, starting from `seed`, and scores them in parallel.
 pub fn run(seed: u64, faults: u64, contenders: ContenderSet) -> Result<Comparison, ScenarioError> {
     let next_case = AtomicU64::new(0);
     let results = Mutex::new(Vec::new());

@@ -25,7 +25,7 @@ pub(super) const STALE_AFTER_MS: i64 = 60_000;
 /// plus their timeouts. After a longer delay, customers would report the outage first.
 pub(super) const MAX_DETECTION_DELAY_MS: i64 = 300_000;
 
-/// A notification sent by a contender.
+/// A notification sent by one of the alerting systems under comparison.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct SentAlert {
     /// When the notification was sent, in milliseconds since the start of the run.
@@ -76,7 +76,7 @@ pub(super) fn rule_alerts(world: &World, rule: usize) -> Vec<SentAlert> {
     lines.map(to_alert).collect()
 }
 
-/// A contender's score for one case.
+/// An alerting system's score for one fault scenario.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Score {
     /// Number of outage alerts that include an affected monitor and were sent during the fault.
@@ -91,7 +91,8 @@ pub struct Score {
     /// Time from the start of the fault to the first correct alert, in milliseconds, excluding the
     /// group wait. `None` if that alert was missing or too late.
     pub delay: Option<i64>,
-    /// The group wait of the first correct alert.
+    /// How long the first correct alert was delayed so that related incidents could be grouped with
+    /// it.
     pub group_wait_ms: i64,
 }
 
@@ -123,7 +124,7 @@ impl SentAlert {
     }
 }
 
-/// Scores a contender's alerts against the case's label.
+/// Scores an alerting system's alerts against the ground truth in `label`.
 pub(super) fn score(alerts: &[SentAlert], label: &Label) -> Score {
     let mut score = Score::default();
     for alert in alerts {

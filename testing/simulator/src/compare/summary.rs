@@ -19,7 +19,7 @@ pub struct RuleSummary {
     pub probes: u64,
     /// Totals over all faults, except those in which faulty agents form a quorum on their own.
     pub total: Tally,
-    /// A breakdown of `total` by campaign. Incomplete campaigns are omitted.
+    /// A breakdown of `total` by seed. Seeds for which only some faults were run are omitted.
     pub campaigns: Vec<Tally>,
     #[serde(rename = "kinds")]
     pub by_kind: BTreeMap<&'static str, Tally>,
@@ -104,8 +104,8 @@ impl RuleSummary {
         }
     }
 
-    /// Adds a case's score. `campaign` is the zero-based index of the case's campaign, or `None` if
-    /// that campaign is incomplete.
+    /// Adds the score for one fault scenario. `campaign` is the zero-based index of the scenario's
+    /// seed, or `None` if only some of that seed's faults were run.
     pub(super) fn add(
         &mut self,
         kind: Kind,

@@ -1,4 +1,4 @@
-//! Runs a small campaign to test properties that every campaign must have.
+//! Tests the alerting comparison on a small number of generated faults.
 
 use super::*;
 use crate::compare::kind::Kind;
@@ -25,8 +25,8 @@ fn small_campaign_meets_all_goals() {
             (0, 0),
             "an agent's fault hurts nobody"
         );
-        // Voting can't detect a quorum of faulty agents, so those false alerts are only listed in
-        // the results table.
+        // Faulty agents that form a quorum are indistinguishable from an outage, so their false
+        // alerts appear in the results table but don't fail the test.
         let false_alerts =
             if kind.affects_agent_quorum() { 0 } else { tally.faults_with_false_alerts };
         assert_eq!(false_alerts, 0, "{misses:?}; `compare --show N` writes fault N's scenario");

@@ -47,7 +47,7 @@ pub(super) fn update_monitor(
     }
 }
 
-/// Clears a monitor's region votes and resolves its incidents. Mirrors
+/// Clears a monitor's per-region state and resolves its incidents. Mirrors
 /// `control-plane/services/src/evaluation/end.rs`.
 fn reset_monitor(
     db: &mut Database,

@@ -1,5 +1,5 @@
-//! Tracks confirmation rounds, the orders sent to agents and their results. Mirrors
-//! `control-plane/store/src/confirmations/`.
+//! Tracks confirmation checks, which are extra checks requested from agents to verify a failure.
+//! Mirrors `control-plane/store/src/confirmations/`.
 
 use super::database::{ConfirmationRow, Database, OrderRow};
 use super::incidents::{number_to_uuid, uuid_to_number};
@@ -121,7 +121,8 @@ fn load_budget(
     }
 }
 
-/// Converts a monitor's latest confirmation round to the form used by the decision logic.
+/// Returns when the confirmation checks in `row` were requested, and whether they are still in
+/// progress.
 pub(super) fn summarise_round(row: &ConfirmationRow, now: Timestamp) -> LastConfirmation {
     LastConfirmation {
         requested_at: row.requested_at,
@@ -149,7 +150,7 @@ fn load_targets(
     targets.collect()
 }
 
-/// Closes a monitor's open confirmation round.
+/// Marks the monitor's latest request for confirmation checks as finished.
 pub(super) fn close_open_round(db: &mut Database, monitor: MonitorIndex, now: Timestamp) {
     let mut recent =
         db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - MAX_ROUND_AGE);
@@ -164,7 +165,7 @@ fn mark_settled(db: &mut Database, confirmation: u64) {
     }
 }
 
-/// Signs all pending confirmation orders, as the scheduler does.
+/// Signs all pending requests for confirmation checks, as the production scheduler does.
 pub(super) fn sign_pending_orders(
     db: &mut Database,
     events: &mut Vec<ControlEvent>,
@@ -190,7 +191,7 @@ pub(super) fn sign_pending_orders(
     }
 }
 
-/// Returns the signed, active orders that `agent` has not completed yet.
+/// Returns the signed, active confirmation requests that `agent` has not completed yet.
 pub(super) fn open_orders(
     db: &Database,
     topology: &Topology,
@@ -212,7 +213,7 @@ pub(super) fn open_orders(
     open
 }
 
-/// Maximum lifetime of a confirmation round, in milliseconds.
+/// Maximum lifetime of a request for confirmation checks.
 const MAX_ROUND_AGE: TimeDelta = TimeDelta::from_mins(10);
 
 fn is_active(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
@@ -230,8 +231,8 @@ fn build_order(topology: &Topology, id: u64, confirmation: &ConfirmationRow) -> 
     }
 }
 
-/// Returns the confirmation orders that `batch` refers to, ignoring any that were not issued to
-/// `agent`.
+/// Returns the confirmation requests that the results in `batch` refer to, ignoring any that were
+/// not sent to `agent`.
 pub(super) fn orders_for_batch(
     db: &Database,
     topology: &Topology,
@@ -263,7 +264,7 @@ pub(super) fn orders_for_batch(
     issued.collect()
 }
 
-/// Returns the request time of the latest confirmation round in which the agent's check succeeded.
+/// Returns when the agent's latest successful confirmation check was requested.
 pub(super) fn last_successful_round_at(
     db: &Database,
     monitor: MonitorIndex,
@@ -273,8 +274,8 @@ pub(super) fn last_successful_round_at(
     db.successful_confirmations.get(&(monitor, region, agent)).copied()
 }
 
-/// Records the result of a confirmation check, and settles the round once every region has
-/// responded.
+/// Records the result of a confirmation check, and marks the confirmation as finished once every
+/// region has responded.
 pub(super) fn record_result(db: &mut Database, result: &StoredResult) {
     let Some(id) = result.confirmation.and_then(|(id, _)| u64::try_from(id).ok()) else { return };
     let Some(confirmation) = db.confirmations.lock(&id).cloned() else { return };

@@ -32,7 +32,7 @@ pub type Subject = (SubjectKind, usize);
 /// their own table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatRow {
-    /// Control plane time of the heartbeat, in milliseconds.
+    /// When the heartbeat was received, by the control plane's clock.
     pub received_at: Timestamp,
     /// Connection ID of the agent's latest session.
     pub connection: u64,
@@ -109,13 +109,13 @@ pub struct IntentRow {
     pub outcome: Option<String>,
 }
 
-/// A round of confirmation checks.
+/// A request for extra checks from a monitor's regions, to confirm its state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfirmationRow {
     pub monitor: MonitorIndex,
     pub revision: i64,
-    /// The agent whose failed check triggered the round, or `None` for a recheck without a new
-    /// failure.
+    /// The agent whose failed check triggered the confirmation, or `None` for a recheck without a
+    /// new failure.
     pub origin: Option<AgentIndex>,
     pub failures: u32,
     pub requested_at: Timestamp,
@@ -123,7 +123,7 @@ pub struct ConfirmationRow {
     pub settled: bool,
 }
 
-/// A confirmation order for one region, and its results so far.
+/// The confirmation request sent to one region's agent, and its results so far.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrderRow {
     pub agent: AgentIndex,
@@ -191,13 +191,14 @@ tables! {
     heartbeats: AgentIndex => HeartbeatRow,
     /// The time at which each offline agent was marked offline.
     offline_since: AgentIndex => Timestamp,
-    /// The time at which each distrusted agent lost its vote.
+    /// When each agent that is suspected of being faulty was excluded from verdicts.
     distrusted: AgentIndex => Timestamp,
-    /// The end of each period of distrust, keyed by agent and start time.
+    /// When each agent's exclusion from verdicts ended, keyed by agent and the start of the
+    /// exclusion.
     distrust_periods: (AgentIndex, Timestamp) => Option<Timestamp>,
-    /// The time up to which each agent has reported all of its slots.
+    /// The time up to which each agent has reported all of its scheduled checks.
     complete_through: AgentIndex => Timestamp,
-    /// The next batch number expected on each lane.
+    /// The next expected batch number for each agent's live and backlog queues.
     lanes: (AgentIndex, Lane) => u64,
     batches: (AgentIndex, Lane, u64) => BatchRow,
     assignments: (MonitorIndex, RegionIndex) => AssignmentRow,
@@ -213,7 +214,7 @@ tables! {
     first_check_at: (MonitorIndex, RegionIndex) => Timestamp,
     /// Stored check results. The value is `None` if the result has no reliable timestamp.
     results: ResultKey => Option<SlotReport>,
-    /// The revision and slot of the latest stored check.
+    /// The latest stored check for each monitor and region, with the monitor revision it used.
     latest_checks: (MonitorIndex, RegionIndex) => (i64, LatestCheck),
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
@@ -224,7 +225,7 @@ tables! {
     /// Warning incidents that are suspended while their subject has an open outage.
     suspended_warnings: Subject => IncidentId,
     intents: (IncidentId, i64) => IntentRow,
-    /// Keys of the intents that are still pending.
+    /// Keys of the notification requests in `intents` that are still pending.
     pending_intents: (IncidentId, i64) => (),
     groups: u64 => StoredGroup,
     /// The alerts sent for each incident, keyed by incident and channel.
@@ -235,7 +236,7 @@ tables! {
     leases: &'static str => LeaseRow,
     confirmations: u64 => ConfirmationRow,
     latest_confirmation: MonitorIndex => u64,
-    /// Request time of the latest confirmation round in which each agent's check succeeded.
+    /// When each agent's latest successful confirmation check was requested.
     successful_confirmations: (MonitorIndex, RegionIndex, AgentIndex) => Timestamp,
     orders: (u64, RegionIndex) => OrderRow,
 }
@@ -246,7 +247,7 @@ impl Database {
         self.revisions.range((monitor, 0)..(monitor + 1, 0)).map(|(_, revision)| revision)
     }
 
-    /// Returns an incident's pending intents with their event numbers.
+    /// Returns an incident's pending notification requests with their event numbers.
     pub fn pending_intents_for(
         &self,
         incident: IncidentId,

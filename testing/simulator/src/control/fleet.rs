@@ -1,5 +1,5 @@
-//! Detects offline agents and regions, assigns monitors and expires stale votes. Mirrors the
-//! reconcilers in `control-plane/scheduler/src/liveness/` and
+//! Detects offline agents and regions, assigns monitors, and re-evaluates monitors with stale
+//! results. Mirrors the reconcilers in `control-plane/scheduler/src/liveness/` and
 //! `control-plane/scheduler/src/planner/`.
 
 use super::database::{AssignmentRow, Database};
@@ -22,12 +22,12 @@ use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Reporting delay, in milliseconds, beyond which an agent is lagging. Agents seal a batch at least
-/// every 10 seconds.
+/// Reporting delay beyond which an agent is considered to be lagging. Agents produce a batch at
+/// least every 10 seconds.
 const LAG_THRESHOLD: TimeDelta = TimeDelta::from_secs(15);
 /// Maximum number of monitors evaluated per call to [`evaluate_stale_monitors`].
 const PAGE_SIZE: usize = 1_000;
-/// Age, in milliseconds, at which an unchanged assignment set is signed again.
+/// Age at which an agent's assignments are signed again, even if they haven't changed.
 const RENEW_AFTER: TimeDelta = TimeDelta::from_hours(1);
 
 /// Marks agents as offline or online, and maintains one incident per offline region.

@@ -93,7 +93,8 @@ pub(super) fn lock_open_incident(
     Some((id, open))
 }
 
-/// Opens, updates or resolves the subject's incident to match its condition.
+/// Opens, updates or resolves the subject's incident to match the health state that `condition`
+/// returns.
 pub(super) fn apply_condition(
     db: &mut Database,
     subject: Subject,

@@ -46,8 +46,8 @@ pub fn store_batches(
     group.iter().map(|pending| store_batch(db, topology, pending, reports, events, now)).collect()
 }
 
-/// Returns the batch's lane. Lanes and batch numbers are trusted, because simulated agents never
-/// forge them.
+/// Returns whether the batch came from the live or the backlog queue. The queue and batch number
+/// aren't validated, because simulated agents never forge them.
 fn batch_lane(batch: &ResultBatch) -> Lane {
     Lane::from_wire(batch.lane).unwrap_or(Lane::Live)
 }
@@ -111,17 +111,18 @@ fn store_batch(
     acknowledge(row)
 }
 
-/// Returns `true` if the batch was produced under the agent's current assignment set.
+/// Returns `true` if the batch was produced under the agent's current assignments.
 ///
-/// A watermark from an older set would imply success for monitors that haven't been checked yet.
+/// An older batch must not advance the agent's completeness watermark, because that would imply
+/// success for newly assigned monitors that haven't been checked yet.
 fn uses_current_assignment_set(db: &Database, agent: AgentIndex, batch: &ResultBatch) -> bool {
     let current = db.assignment_sets.get(&agent).map(|set| set.content_version);
     current.is_none_or(|current| batch.set_version.cast_signed() >= current)
 }
 
-/// Advances the agent's completeness watermark, up to `latest`.
+/// Advances the time up to which the agent has reported all results, capped at `max_watermark`.
 ///
-/// A stored watermark beyond `latest` is overwritten, because the clock must have been set back
+/// A stored value beyond `max_watermark` is overwritten, because the clock must have been set back
 /// since it was written.
 fn advance_watermark(
     db: &mut Database,
@@ -207,8 +208,8 @@ impl BatchRow {
     }
 }
 
-/// Records the first check that qualifies a region to vote. Mirrors
-/// `control-plane/gateway/src/ingest/abilities.rs`.
+/// Records when a region was first able to check the target, after which it counts towards the
+/// quorum. Mirrors `control-plane/gateway/src/ingest/abilities.rs`.
 fn record_first_check(
     db: &mut Database,
     key: (MonitorIndex, RegionIndex),
@@ -296,8 +297,8 @@ fn update_latest_check(db: &mut Database, result: &StoredResult, undated: bool) 
         return is_newer;
     }
 
-    // A confirmation check doesn't fill its slot, because the scheduled check for that slot may
-    // still arrive.
+    // A confirmation check doesn't advance the schedule position, because the regular check for the
+    // same interval may still arrive.
     let filled_slot = if result.confirmation.is_some() { result.slot - 1 } else { result.slot };
     let slot = previous.map_or(filled_slot, |previous| match result.confirmation {
         Some(_) => previous.slot,

@@ -19,7 +19,7 @@ pub struct StoredResult {
     pub agent: AgentIndex,
     pub revision: i64,
     pub slot: i64,
-    /// The round ID and the index within that round, if this is a confirmation check.
+    /// The confirmation's ID and this check's index within it, or `None` for a scheduled check.
     pub confirmation: Option<(u128, u32)>,
     /// Control plane time at which the check started, in milliseconds.
     pub started_at: i64,
@@ -41,7 +41,7 @@ pub struct SentNotice {
     pub incident: IncidentId,
     /// The incidents covered by the notification: a single incident or the members of a group.
     pub members: Vec<IncidentId>,
-    /// The members whose start this notification announces.
+    /// The incidents in `members` that this notification announces for the first time.
     pub newly_announced: Vec<IncidentId>,
     pub group: Option<u64>,
     pub channels: Vec<usize>,
@@ -50,7 +50,7 @@ pub struct SentNotice {
     pub group_wait_ms: i64,
     /// Whether this notification also reports the incident's opening, which was never sent.
     pub opening_included: bool,
-    /// Whether the failure is below quorum.
+    /// Whether too few regions are failing to reach the quorum.
     pub is_low_priority: bool,
     /// The content of the notification.
     pub notice: Option<Box<Notice>>,
@@ -124,7 +124,7 @@ pub enum ControlEvent {
         row: Box<IncidentRow>,
         reasons: Vec<String>,
     },
-    /// A notification intent was queued or, if `outcome` is set, completed.
+    /// A notification request was queued or, if `outcome` is set, completed.
     IntentChanged {
         incident: IncidentId,
         event: i64,
@@ -155,7 +155,7 @@ pub enum ControlEvent {
         id: u64,
         cause: Cause,
         lead: IncidentId,
-        /// Whether the group's failures are below quorum.
+        /// Whether the group's monitors fail in too few regions to reach the quorum.
         is_low_priority: bool,
     },
     GroupJoined {

@@ -5,8 +5,8 @@ use super::rounds::Task;
 use crate::world::topology::{AgentIndex, MonitorIndex};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Maximum gap between liveness rounds, in milliseconds. After a longer gap, the replica assumes
-/// that it missed heartbeats.
+/// Maximum gap between runs of the agent liveness task, in milliseconds. After a longer gap, the
+/// replica assumes that it missed heartbeats.
 const MAX_LIVENESS_GAP_MS: i64 = 15_000;
 
 /// A single control plane process.
@@ -18,10 +18,10 @@ pub struct Replica {
     pub paused_until: Option<i64>,
     pub(super) queue: VecDeque<PendingBatch>,
     pub(super) ingesting: bool,
-    /// Times of the first and latest liveness rounds since the last interruption.
+    /// When the agent liveness task first and last ran since the replica was last interrupted.
     pub(super) listening_period: Option<(i64, i64)>,
     pub(super) cursor: Option<MonitorIndex>,
-    /// When agent trust was last evaluated while the correlator had no other work.
+    /// When the correlator last looked for faulty agents while it had no other work.
     pub(super) last_trust_check_at: Option<i64>,
     /// The session of each agent connected to this replica.
     pub sessions: BTreeMap<AgentIndex, Session>,
@@ -38,7 +38,7 @@ pub struct Session {
     /// Version of the latest assignment set sent to the agent.
     pub set_version: i64,
     pub has_pending_heartbeat: bool,
-    /// IDs of the confirmation orders already sent to the agent.
+    /// IDs of the confirmation requests already sent to the agent.
     pub sent_orders: BTreeSet<u64>,
     /// Virtual time of the last message from the agent.
     pub last_seen_at: i64,

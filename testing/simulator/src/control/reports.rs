@@ -17,8 +17,7 @@ type ReportKey = (RegionIndex, MonitorIndex, i64);
 #[derive(Debug, Default)]
 pub struct PendingReports {
     reports: BTreeMap<ReportKey, Vec<SlotReport>>,
-    /// Maps each region and monitor that reported anything but a routine success to the reporting
-    /// agent.
+    /// The agent that reported something other than a routine success, keyed by region and monitor.
     non_routine: BTreeMap<(RegionIndex, MonitorIndex), AgentIndex>,
     /// The latest checks stored before this transaction. Each entry is loaded only once.
     previous_checks: BTreeMap<ReportKey, LatestCheck>,

@@ -9,7 +9,7 @@ use hyperverge_control_core::time::Timestamp;
 
 /// Maximum number of batches stored in one transaction.
 const MAX_BATCHES_PER_TRANSACTION: usize = 64;
-/// Minimum time between agent trust evaluations while the correlator is idle, in milliseconds.
+/// Minimum time between checks for faulty agents while the correlator is idle, in milliseconds.
 const TRUST_CHECK_INTERVAL_MS: i64 = 1_000;
 
 /// A periodic task run by each replica.
@@ -49,8 +49,8 @@ impl Task {
 impl ControlPlane {
     /// Starts an iteration of `task` and returns the work to perform, if any.
     pub fn start_task(&mut self, replica: usize, task: Task, now: i64) -> Vec<Work> {
-        // Every replica that can reach the database records that it is listening, even without the
-        // lease.
+        // Every replica that can reach the database records that it is able to receive heartbeats,
+        // even if it doesn't hold the liveness lease.
         if task == Task::Liveness && self.is_database_reachable(now) {
             let clock = self.clock(now);
             self.replicas[replica].record_liveness_round(clock);
@@ -134,7 +134,7 @@ impl ControlPlane {
         Some(Work::Ingest(group))
     }
 
-    /// Returns the confirmation orders not yet sent to the replica's sessions, and marks them as
+    /// Returns the confirmation requests not yet sent to the replica's agents, and marks them as
     /// sent.
     pub fn take_unsent_orders(
         &mut self,

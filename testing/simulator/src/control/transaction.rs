@@ -12,7 +12,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// Maximum number of attempts for a transaction that conflicts with another.
 const MAX_ATTEMPTS: u32 = 4;
-/// Delay before the scheduler retries signing confirmation orders, in milliseconds.
+/// Delay before the scheduler retries signing confirmation requests, in milliseconds.
 const SIGN_RETRY_DELAY_MS: i64 = 500;
 /// Probability that a transaction committed even though the database's response was lost.
 const UNACKED_COMMIT_PROBABILITY: f64 = 0.5;
@@ -21,7 +21,7 @@ const UNACKED_COMMIT_PROBABILITY: f64 = 0.5;
 #[derive(Debug, Clone)]
 pub enum Work {
     Ingest(Vec<PendingBatch>),
-    /// Stores the heartbeats received since the last round, as `(agent, connection)` pairs.
+    /// Stores the heartbeats received since the last write, as `(agent, connection)` pairs.
     Heartbeats(Vec<(AgentIndex, u64)>),
     Liveness {
         fence: i64,
@@ -35,7 +35,7 @@ pub enum Work {
     Correlate {
         fence: i64,
     },
-    /// Signs pending confirmation orders.
+    /// Signs pending requests for confirmation checks.
     SignOrders,
     /// Acquires or renews a task's lease.
     AcquireLease(Task),
@@ -265,8 +265,8 @@ impl ControlPlane {
             Work::Ingest(_) if reachable && attempt < MAX_ATTEMPTS => {
                 outcome.retry = Some((work, attempt + 1, 20));
             }
-            // Retry promptly, as production does: a blocked lease query rereads the row, and a
-            // correlator that loses a race is woken immediately.
+            // Retry promptly, to match production. There, a lease query that was blocked by a lock
+            // rereads the row, and the correlator runs again immediately after a conflict.
             Work::AcquireLease(_) | Work::Correlate { .. }
                 if reachable && attempt < MAX_ATTEMPTS =>
             {
@@ -279,7 +279,7 @@ impl ControlPlane {
                 self.replicas[replica].ingesting = false;
                 outcome.next_work.extend(self.next_ingest_work(replica));
             }
-            // Mark the heartbeats as pending again, so that the next round retries them.
+            // Mark the heartbeats as pending again, so that the next session sync retries them.
             Work::Heartbeats(heartbeats) => {
                 for (agent, connection) in heartbeats {
                     let session = self.replicas[replica].sessions.get_mut(agent);
@@ -296,7 +296,8 @@ impl ControlPlane {
             }
             Work::Planner { .. } => self.mark_idle(replica, Task::Planner),
             Work::Correlate { .. } => self.mark_idle(replica, Task::Correlator),
-            // Retry indefinitely, because schedulers keep polling for unsigned orders.
+            // Retry indefinitely, because the production scheduler keeps polling for unsigned
+            // confirmation requests.
             Work::SignOrders => outcome.retry = Some((work, attempt, SIGN_RETRY_DELAY_MS)),
         }
         outcome

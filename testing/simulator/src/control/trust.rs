@@ -1,4 +1,4 @@
-//! Evaluates which agents lose or regain trust, and stores the changes.
+//! Detects faulty agents, excludes them from verdicts until they recover, and stores these changes.
 
 use super::database::{Database, Subject};
 use super::incidents::{apply_condition, find_subject, platform_incidents, subject_id};
@@ -14,7 +14,7 @@ use hyperverge_control_core::vantage::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Returns `true` if agent trust needs to be evaluated.
+/// Returns `true` if any agent is marked as faulty, or fails enough checks that it might be.
 pub(super) fn needs_evaluation(db: &Database) -> bool {
     let mut failing: BTreeMap<AgentIndex, usize> = BTreeMap::new();
     for (key, _) in db.region_states.iter().filter(|(_, row)| row.failures > 0) {
@@ -27,7 +27,8 @@ pub(super) fn needs_evaluation(db: &Database) -> bool {
         || platform_incidents(db).any(|(_, cause)| cause.is_some_and(|cause| cause == DISTRUSTED))
 }
 
-/// Compares the agents' results and stores any changes in trust.
+/// Compares the agents' results with each other, and records which agents have become faulty or
+/// have recovered.
 pub(super) fn update_agent_trust(
     db: &mut Database,
     topology: &Topology,
@@ -92,8 +93,8 @@ pub(super) fn update_agent_trust(
         );
     }
 
-    // Re-evaluate the affected monitors, because gaining or losing a vote can change their
-    // verdicts.
+    // Re-evaluate the affected monitors, because including or excluding an agent's results can
+    // change their verdicts.
     let affected: BTreeSet<MonitorIndex> =
         changes.affected_monitors.iter().filter_map(monitor_index).collect();
     for monitor in affected {

@@ -76,8 +76,8 @@ pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
     read(&text, "generated")
 }
 
-/// For one seed in ten, returns a fault that fails a fraction of a monitor's requests for long
-/// enough to be detected as a failure rate.
+/// Generates an intermittent fault for one seed in ten. The fault fails a fraction of a monitor's
+/// requests, for long enough that the elevated failure rate is detected.
 fn random_partial_fault(seed: u64, monitors: &[String]) -> Option<Fault> {
     let mut random = Random::new(!seed, Stream::Scenarios);
     let name = random.choose(monitors).filter(|_| random.chance(0.1))?.clone();
@@ -207,8 +207,8 @@ fn randomise_parameters(fault: &mut Fault, random: &mut Random) {
         FaultKind::LinkDelay => fault.delay = Some(random_span(100, 4_000)),
         FaultKind::LinkLoss => fault.loss = Some(0.3),
         FaultKind::AgentClock | FaultKind::ControlClock => {
-            // Limit backward steps. No result counts as new until the clock has caught up, and that
-            // must happen in time for the run to settle.
+            // Limit how far the clock jumps back. New results look outdated until the clock has
+            // caught up, and the system must still recover before the run ends.
             let max_backward_ms =
                 if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
             let forward = random_span(1_000, 3_600_000);

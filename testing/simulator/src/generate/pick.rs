@@ -14,8 +14,8 @@ pub(super) fn random_region(index: i64, random: &mut Random) -> Value {
     })
 }
 
-/// Generates the monitor with the given index. If `allow_single_vote` is set, its quorum may be a
-/// single region.
+/// Generates the monitor with the given index. If `allow_quorum_of_one` is set, a single failing
+/// region may be enough to mark it down.
 pub(super) fn random_monitor(
     index: i64,
     region_count: usize,

@@ -17,7 +17,8 @@ use std::collections::BTreeMap;
 
 /// Allowance for detecting missing data and delivering the notification, in milliseconds.
 const SLACK_MS: i64 = 45_000;
-/// Maximum age of the parent state that a decision may be based on, in milliseconds.
+/// How out of date the state of a parent monitor may be when a notification is decided, in
+/// milliseconds.
 const DECISION_LAG_MS: i64 = 2_000;
 
 /// The times at which a monitor entered each tracked state.
@@ -73,7 +74,7 @@ impl GuaranteeChecker {
                 .collect()
         };
         let announced: Vec<IncidentId> = match notice.kind {
-            // Exclude the lead incident, which was announced earlier.
+            // Exclude the group's primary incident, because it was announced earlier.
             NoticeKind::Widened => {
                 notice.newly_announced.iter().copied().filter(|id| *id != notice.incident).collect()
             }
@@ -110,8 +111,9 @@ impl GuaranteeChecker {
         violations
     }
 
-    /// Returns a parent that has been down for longer than the decision lag. Parents with
-    /// dependencies of their own are ignored, because they may be part of a cycle.
+    /// Returns the name of a monitor that `child` depends on and that has been down for longer than
+    /// `DECISION_LAG_MS`. Monitors with dependencies of their own are ignored, because they may be
+    /// part of a cycle.
     fn find_down_parent<'a>(&self, ctx: &CheckContext<'a>, child: MonitorIndex) -> Option<&'a str> {
         let parents = &ctx.topology.monitors[child].spec.depends_on;
         let mut monitors = ctx.topology.monitors.iter().enumerate();

@@ -58,7 +58,7 @@ use verdicts::VerdictChecker;
 
 pub use timeliness::CheckCoverage;
 
-/// How long votes may still be affected after a control plane outage or clock step, in
+/// How long region states may still be unreliable after a control plane outage or clock jump, in
 /// milliseconds. Covers the grace period and a lease expiry.
 const RECOVERY_GRACE_MS: i64 = 120_000;
 
@@ -125,7 +125,7 @@ impl ReferenceModel {
         let steps = scenario.faults.iter().filter(|fault| fault.kind == FaultKind::ControlClock);
         let steps = steps.filter_map(|fault| Some((to_millis(fault.at), fault.clock_step_ms()?)));
         let steps: Vec<(i64, i64)> = steps.filter(|(_, offset)| *offset < 0).collect();
-        // The clock repeats a period as long as all backward steps combined.
+        // Timestamps can repeat for as long as the sum of all backward clock jumps.
         let total_rewind_ms: i64 = steps.iter().map(|(_, offset)| -offset).sum();
         let clock_rewinds =
             steps.iter().map(|(at, _)| (*at, at + total_rewind_ms + RECOVERY_GRACE_MS));
@@ -215,8 +215,8 @@ impl ReferenceModel {
         self.record_violations(ctx.now, violations);
     }
 
-    /// Checks that each announced incident's monitor has a quorum, or had one while the incident
-    /// was open.
+    /// Checks that each incident in `announced` is backed by a quorum of failing regions, either
+    /// now or while the incident was open.
     fn check_announced_quorums(
         &self,
         ctx: &CheckContext<'_>,
@@ -277,8 +277,8 @@ impl ReferenceModel {
             .map(|reason| format!("{} {claim} {reason}", ctx.topology.monitors[monitor].name()))
     }
 
-    /// Returns a violation if a monitor goes down on the votes of regions whose latest check
-    /// succeeded.
+    /// Returns a violation if a monitor is marked down, but only reaches its quorum by counting
+    /// regions whose latest check succeeded.
     fn check_current_quorum(
         &self,
         ctx: &CheckContext<'_>,

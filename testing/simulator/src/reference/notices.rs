@@ -18,7 +18,7 @@ use std::time::Duration;
 /// milliseconds.
 const MAX_NOTIFY_DELAY_MS: i64 = 5_000;
 
-/// Maximum number of times a below-quorum incident can be announced as it gets worse.
+/// Maximum number of alerts for an incident that keeps getting worse without reaching the quorum.
 const MAX_LOW_PRIORITY_ALERTS: usize = 4;
 
 /// Notification counts for one incident, keyed by channel.
@@ -48,7 +48,7 @@ pub(super) struct NoticeChecker {
     open: BTreeMap<Subject, Vec<IncidentId>>,
     incidents: BTreeMap<IncidentId, TrackedIncident>,
     by_monitor: BTreeMap<MonitorIndex, Vec<IncidentId>>,
-    /// Notification counts by incident. A group's notifications are counted under its lead
+    /// Notification counts by incident. A group's notifications are counted under its primary
     /// incident.
     counts: BTreeMap<IncidentId, NotificationCounts>,
     /// Control plane times of the notifications about each monitor, including group notifications.
@@ -187,8 +187,8 @@ impl NoticeChecker {
         }
 
         let is_opening = notice.kind == NoticeKind::Opened || notice.opening_included;
-        // New members are notified through the lead, and were already marked as announced when they
-        // joined.
+        // Only the group's primary incident is marked as announced here, because the other members
+        // were marked when they joined.
         let announces_lead = is_opening && notice.newly_announced.contains(&notice.incident);
         let violation = announces_lead.then(|| self.mark_announced(ctx, notice.incident)).flatten();
         let announces = is_opening || notice.kind == NoticeKind::Widened;
@@ -223,8 +223,11 @@ impl NoticeChecker {
         })
     }
 
-    /// Returns the monitors of the open incidents, which must have a quorum now, and the monitors
-    /// of the resolved incidents, which must have had one since the returned opening time.
+    /// Splits the monitors of the `announced` incidents into two collections:
+    ///
+    /// - Monitors with an open incident, which must have a quorum of failing regions now.
+    /// - Monitors with a resolved incident, paired with its opening time. These must have had a
+    ///   quorum since that time.
     pub(super) fn monitors_requiring_quorum(
         &self,
         announced: &[IncidentId],

@@ -1,4 +1,5 @@
-//! Recounts region votes and quorums from the results that reached the control plane.
+//! Independently recomputes each region's state and each monitor's quorum from the results that
+//! reached the control plane.
 
 use super::related::count_unrelated;
 use super::trust::TrustChecker;
@@ -8,9 +9,11 @@ use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::outcome::Outcome;
 
-/// Age on arrival, in milliseconds, beyond which a result only affects history.
+/// Maximum age at which an arriving result still affects the live state, in milliseconds. Older
+/// results only affect history.
 const MAX_LIVE_AGE_MS: i64 = 600_000;
-/// Allowance for a vote ageing after it was counted, in milliseconds.
+/// Extra age allowed for a region's result, to cover the time since the control plane evaluated it,
+/// in milliseconds.
 const SLACK_MS: i64 = 10_000;
 /// Maximum error in an agent's estimate of control plane time, in milliseconds.
 const MAX_CLOCK_ERROR_MS: i64 = 500;
@@ -34,15 +37,17 @@ struct RegionState {
     /// Control plane time of the latest conclusive result, which was reported by `agent`.
     last_conclusive_at: Option<i64>,
     agent: AgentIndex,
-    /// The latest slot whose scheduled check was counted. Results for earlier slots are ignored.
+    /// Schedule index of the latest scheduled check that was processed. Results with an earlier
+    /// index are ignored.
     slot: Option<i64>,
-    /// Start time of the current streak of failures or successes.
+    /// When the current run of consecutive failures or successes started.
     streak_started_at: Option<i64>,
     /// Time of the latest result of any kind.
     last_result_at: Option<i64>,
     /// Time of the latest result that was not a target failure.
     last_non_failure_at: Option<i64>,
-    /// Whether the target was really failing for at least one check in the current streak.
+    /// Whether the target was really failing during at least one of the current consecutive
+    /// failures.
     has_real_failure: bool,
 }
 
@@ -51,8 +56,9 @@ impl RegionState {
         self.last_conclusive_at.is_some_and(|latest| now - latest <= stale_after)
     }
 
-    /// Returns `true` if this region observed the target during `suspect`'s failures: it is failing
-    /// too, or was healthy by then and has checked since.
+    /// Returns `true` if this region's results can confirm or contradict the failures in `suspect`.
+    /// This region must either be failing too, or have been healthy by the last of those failures
+    /// and have run a check since the first.
     fn is_witness_for(&self, suspect: &Self) -> bool {
         let checked_since = self.last_conclusive_at >= suspect.streak_started_at;
         let was_healthy = self.streak_started_at.zip(suspect.last_conclusive_at).is_some_and(
@@ -61,11 +67,11 @@ impl RegionState {
         self.failures > 0 || (checked_since && was_healthy)
     }
 
-    /// Records a check that started before, and overlapped with, the check already counted at
-    /// `latest`.
+    /// Records a check that overlapped with, but started before, the already processed check that
+    /// started at `latest_started_at`.
     ///
-    /// A failure extends the streak unless a non-failure started after it. Any other result splits
-    /// the streak.
+    /// A failure adds to the consecutive failures, unless a non-failing check started after it. Any
+    /// other result interrupts the consecutive failures.
     fn record_out_of_order(
         &mut self,
         ctx: &CheckContext<'_>,
@@ -91,7 +97,8 @@ impl RegionState {
         }
     }
 
-    /// Extends the failure streak.
+    /// Counts another consecutive failure, and marks the region as down once the threshold is
+    /// reached.
     fn record_failure(&mut self, ctx: &CheckContext<'_>, result: &StoredResult) {
         (self.successes, self.inconclusive) = (0, 0);
         if self.failures == 0 {
@@ -115,7 +122,7 @@ impl RegionState {
     }
 }
 
-/// The maximum age of the votes to count.
+/// How old a region's latest result may be for the region to count towards the quorum.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum MaxVoteAge {
     Any,
@@ -143,7 +150,8 @@ impl Observations {
         }
     }
 
-    /// Resets a monitor's state after a change, because the new revision has its own slots.
+    /// Resets a monitor's state after a change, because each revision numbers its scheduled checks
+    /// separately.
     pub(super) fn reset_monitor(&mut self, monitor: MonitorIndex) {
         self.states[monitor].fill(RegionState::default());
     }
@@ -213,8 +221,8 @@ impl Observations {
         match result.outcome {
             Outcome::Ok | Outcome::Degraded => {
                 (state.failures, state.inconclusive) = (0, 0);
-                // Restart the streak when the agent changes, because its success says nothing about
-                // its predecessor's results.
+                // Restart the healthy period when the agent changes, because the new agent's
+                // success says nothing about the previous agent's results.
                 if state.successes == 0 || state.agent != result.agent {
                     state.streak_started_at = Some(result.started_at);
                 }
@@ -233,7 +241,7 @@ impl Observations {
         (state.last_conclusive_at, state.agent) = (Some(result.started_at), result.agent);
     }
 
-    /// Discards an agent's earlier failures when it regains trust.
+    /// Discards an agent's earlier failures once it is no longer considered faulty.
     pub(super) fn on_trust_regained(&mut self, ctx: &CheckContext<'_>, agent: AgentIndex) {
         let region = ctx.topology.agents[agent].region;
         for monitor in 0..self.states.len() {
@@ -254,7 +262,8 @@ impl Observations {
         }
     }
 
-    /// Returns the trusted regions that vote down and whose latest check did not succeed.
+    /// Returns the regions that see the monitor as down and whose latest check did not succeed,
+    /// excluding those with faulty agents.
     pub(super) fn current_down_votes(
         &self,
         ctx: &CheckContext<'_>,
@@ -265,7 +274,8 @@ impl Observations {
         self.down_votes(ctx, monitor, age).into_iter().filter(is_failing).collect()
     }
 
-    /// Returns the trusted regions that vote down.
+    /// Returns the regions that see the monitor as down, excluding those whose agent is marked as
+    /// faulty.
     pub(super) fn down_votes(
         &self,
         ctx: &CheckContext<'_>,
@@ -287,7 +297,7 @@ impl Observations {
         config.regions.iter().filter(votes_down).copied().collect()
     }
 
-    /// Returns `true` if the region's vote comes from the currently assigned agent, and that agent
+    /// Returns `true` if the region's state comes from the currently assigned agent, and that agent
     /// has no backlog.
     pub(super) fn is_vote_current(
         &self,
@@ -407,7 +417,7 @@ impl Observations {
     }
 }
 
-/// Returns `true` if the agent assigned to the monitor in `region` is distrusted.
+/// Returns `true` if the agent assigned to the monitor in `region` is marked as faulty.
 pub(super) fn is_distrusted(
     ctx: &CheckContext<'_>,
     monitor: MonitorIndex,

@@ -1,5 +1,5 @@
 //! Checks that a target with persistent partial failures is not reported as up, and that no other
-//! target has a failure rate.
+//! target is reported as failing intermittently.
 
 use super::timeliness::TimelinessChecker;
 use super::{CheckContext, was_recently_changed};
@@ -10,11 +10,12 @@ use hyperverge_control_core::correlation::Verdict;
 
 /// Number of checks per region within which a failure rate of at least 20% must be detected.
 const MAX_CHECKS_TO_DETECT: i64 = 60;
-/// Number of checks, across all regions, within which a failure rate must have cleared.
+/// Number of checks, across all regions, within which a recovered monitor must stop being reported
+/// as failing intermittently.
 const MAX_CHECKS_TO_CLEAR: i64 = 110;
 
-/// Returns `true` if HyperVerge reports a failure rate for the monitor, and the ground truth allows
-/// one.
+/// Returns `true` if HyperVerge reports the monitor as failing intermittently, and the injected
+/// faults could explain that.
 pub(super) fn has_failure_rate(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
     reports_failure_rate(ctx, monitor) && may_have_failure_rate(ctx, monitor, ctx.now)
 }
@@ -46,8 +47,8 @@ fn intermittent_faults<'a>(
         .filter(move |fault| fault.monitors.contains(&monitor) && is_intermittent(fault))
 }
 
-/// Returns `true` if any monitor has had too few checks since the last fault to clear a confirmed
-/// or suspected failure rate.
+/// Returns `true` if any monitor may still be flagged for confirmed or suspected intermittent
+/// failures, because too few checks have run since the last fault.
 pub(super) fn any_rate_may_persist(ctx: &CheckContext<'_>) -> bool {
     let faults_end_at = ctx.truth.effects.iter().map(|effect| effect.until).max().unwrap_or(0);
     ctx.control.db.recent_checks.iter().any(|(monitor, recent)| {
@@ -58,7 +59,8 @@ pub(super) fn any_rate_may_persist(ctx: &CheckContext<'_>) -> bool {
     })
 }
 
-/// Returns a violation if the monitor has a spurious failure rate, or is up despite a real one.
+/// Returns a violation if the monitor is wrongly reported as failing intermittently, or is reported
+/// as up despite real intermittent failures.
 pub(super) fn check_failure_rate(
     ctx: &CheckContext<'_>,
     timeliness: &TimelinessChecker,

@@ -12,7 +12,7 @@ const SLACK_MS: i64 = 30_000;
 /// Maximum time that a monitor may stay up without enough data, in milliseconds.
 const VERDICT_DEADLINE_MS: i64 = 5_000;
 /// Maximum time until an offline region has an incident, in milliseconds. Covers a minute without
-/// heartbeats, the liveness rounds, and messages still in flight on a slow link.
+/// heartbeats, the polling of the liveness task, and messages still in flight on a slow link.
 const REGION_INCIDENT_DEADLINE_MS: i64 = 70_000;
 /// Time from the start of a run until all agents have connected, in milliseconds.
 const WARM_UP_MS: i64 = 150_000;
@@ -89,8 +89,8 @@ impl MissingDataChecker {
             .then(|| format!("{violation}, and that for {VERDICT_DEADLINE_MS} ms"))
     }
 
-    /// Resets the monitor's timer, because it is not up or the control plane caused the lack of
-    /// data.
+    /// Resets the timer that tracks how long the monitor has been up without data. Used when the
+    /// monitor isn't up, or the control plane caused the lack of data.
     pub(super) fn reset_timer(&mut self, monitor: MonitorIndex) {
         self.up_without_data_since[monitor] = None;
     }

@@ -263,7 +263,8 @@ fn detects_faulty_agent_that_stays_trusted() {
     fixture.advance_secs(11);
     fixture.assert_no_violations();
 
-    // The other regions only count as witnesses while they have recent results.
+    // Keep recording successes in the other regions, because only recent results count as evidence
+    // against the faulty agent.
     for _ in 0..4 {
         for monitor in 0..4 {
             (1..3).for_each(|region| fixture.record_check(monitor, region, false));
@@ -461,8 +462,8 @@ fn reports_late_or_missing_down_verdict() {
     };
 
     run_with_skip(None).assert_violation("m0 hurt from 200000 ms and was down 12000 ms later");
-    // The fast deadline still applies if another round is active, but not if a limit prevented
-    // confirmation.
+    // The shorter detection deadline still applies if confirmation checks are already running, but
+    // not if a rate limit prevented them.
     run_with_skip(Some(SkipReason::Active)).assert_violation("was down 12000 ms later");
     let capped = run_with_skip(Some(SkipReason::HostLimit));
     assert_eq!(

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 
 /// Allowance for message delivery, transactions and batching, in milliseconds.
 const SLACK_MS: i64 = 4_000;
-/// Interval between the checks in a confirmation round, in milliseconds.
+/// Interval between consecutive confirmation checks, in milliseconds.
 const CONFIRMATION_INTERVAL_MS: i64 = 1_000;
 /// Maximum delay between a verdict and its alert, excluding the group wait, in milliseconds.
 const MAX_NOTIFY_DELAY_MS: i64 = 3_000;
@@ -47,7 +47,7 @@ pub struct CheckCoverage {
     pub notified: u64,
     /// Number of checked faults whose recovery had to be detected.
     pub recovered: u64,
-    /// Number of faulty agents that were correctly distrusted.
+    /// Number of faulty agents that were correctly excluded from verdicts.
     pub agents: u64,
     /// Number of offline regions that correctly had an incident.
     pub regions: u64,
@@ -78,7 +78,7 @@ pub(super) struct TimelinessChecker {
     has_time_to_settle: bool,
     duration: i64,
     transitions: BTreeMap<MonitorIndex, Vec<(i64, Verdict)>>,
-    /// Times at which a limit or the policy prevented a confirmation round, by monitor.
+    /// Times at which a limit or the policy prevented confirmation checks, by monitor.
     skipped_confirmations: BTreeMap<MonitorIndex, Vec<i64>>,
     /// Start and end times of agent, link and control plane faults.
     infrastructure_faults: Vec<(i64, i64)>,
@@ -117,7 +117,7 @@ impl TimelinessChecker {
         self.transitions.entry(monitor).or_default().push((now, to));
     }
 
-    /// Records that a confirmation round was skipped.
+    /// Records that the confirmation checks for a failure were skipped.
     pub(super) fn on_confirmation_skipped(
         &mut self,
         monitor: MonitorIndex,
@@ -125,7 +125,8 @@ impl TimelinessChecker {
         now: i64,
     ) {
         let delays_detection = match reason {
-            // Either another round covers the failure, or there is nothing to confirm.
+            // Detection isn't delayed if confirmation checks were already requested, or if there is
+            // nothing to confirm.
             SkipReason::Active
             | SkipReason::AlreadyRequested
             | SkipReason::AlreadyDown
@@ -307,7 +308,7 @@ impl TimelinessChecker {
         coverage.recovered += 1;
         let last_verdict =
             transitions.iter().rfind(|(time, _)| *time <= deadline).map(|(_, verdict)| *verdict);
-        // `Unknown` is acceptable if another fault may have caused agents to lose their votes.
+        // `Unknown` is acceptable if another fault may have caused agents' results to be excluded.
         let may_lack_votes = || {
             let mut other_faults =
                 ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);

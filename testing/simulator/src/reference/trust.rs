@@ -1,5 +1,5 @@
-//! Checks that an agent that fails healthy targets is distrusted promptly, and that no healthy
-//! agent is blamed.
+//! Checks that an agent reporting false failures is promptly marked as faulty, and that no healthy
+//! agent is.
 
 use super::CheckContext;
 use super::observed::{Observations, is_distrusted};
@@ -11,10 +11,10 @@ use crate::world::truth::FaultEffect;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
 
-/// Maximum time to distrust a faulty agent once the evidence exists, in milliseconds.
+/// Maximum time to mark an agent as faulty once the evidence exists, in milliseconds.
 ///
-/// Other agents report their watermarks at least every 10 seconds, and a target that really was
-/// failing needs another check before the results diverge.
+/// Other agents take up to 10 seconds to report their progress, and a target that really was
+/// failing needs another check before the agents' results differ.
 const DISTRUST_DEADLINE_MS: i64 = 30_000;
 /// Maximum time between the end of an agent's fault and its detection, in milliseconds.
 const LOOKBACK_MS: i64 = 180_000;
@@ -23,7 +23,7 @@ const CLOCK_STEP_GRACE_MS: i64 = 300_000;
 /// Interval at which the ground truth is sampled within the lookback window, in milliseconds.
 const SAMPLE_INTERVAL_MS: usize = 1_000;
 
-/// Checks the control plane's decisions about agent trust.
+/// Checks the control plane's decisions about which agents are faulty.
 #[derive(Debug)]
 pub(super) struct TrustChecker {
     /// For each agent, the time at which its fault became detectable.
@@ -44,14 +44,14 @@ impl TrustChecker {
         }
     }
 
-    /// Returns `true` if the agent's fault has been detectable for long enough that it must have
-    /// lost its vote.
+    /// Returns `true` if the agent's fault has been detectable for so long that its results must
+    /// have been excluded by now.
     pub(super) fn should_be_distrusted(&self, ctx: &CheckContext<'_>, agent: AgentIndex) -> bool {
         self.detectable_since[agent].is_some_and(|since| ctx.now - since > DISTRUST_DEADLINE_MS)
     }
 
-    /// Checks that faulty agents are distrusted in time. The deadline is reset while the control
-    /// plane is unavailable.
+    /// Checks that faulty agents are excluded from verdicts in time. The deadline is reset while
+    /// the control plane is unavailable.
     pub(super) fn tick(
         &mut self,
         ctx: &CheckContext<'_>,
@@ -176,7 +176,7 @@ fn resembles_agent_fault(ctx: &CheckContext<'_>, region: RegionIndex) -> bool {
         let failing_locally = monitors.clone().filter(|monitor| {
             let fails = |region: usize| ctx.truth.fails_within(*monitor, region, time, time + 1);
             let config = &ctx.topology.monitors[*monitor];
-            // Distrusted agents don't count as witnesses.
+            // Only compare with regions whose agent isn't marked as faulty.
             let is_witness =
                 |other: &usize| *other != region && !is_distrusted(ctx, *monitor, *other);
             let others = config.regions.iter().copied().filter(is_witness);

@@ -21,10 +21,11 @@ const STEP_MS: i64 = 1_000;
 /// How long results may be missing before and after an infrastructure fault, in milliseconds. An
 /// agent loses unwritten results, and runs no checks until it has its assignments again.
 const GAP_MARGIN_MS: i64 = 60_000;
-/// Maximum number of consecutive failures that can be attributed to a failure rate.
+/// Maximum number of consecutive failures that may be treated as intermittent failures instead of
+/// an outage.
 const MAX_FAILURE_RATE_STREAK: i64 = 20;
-/// Number of intervals by which a failure rate can be backdated to an earlier, possibly unrelated,
-/// failure.
+/// Number of check intervals by which the start of an intermittent outage can be backdated to an
+/// earlier, possibly unrelated, failure.
 const MAX_BACKDATE_INTERVALS: i64 = 15;
 
 /// Checks every monitor's history. Returns the number of definite outages and any violations.
@@ -65,8 +66,8 @@ pub(super) fn compare(
     let outages =
         ranges_where(ctx, |now| timeline.has_quorum(now, |region| definitely_fails(region, now)));
 
-    // With a failure rate, the monitor may be down between failures, and a short streak of failures
-    // need not be an outage.
+    // A monitor that fails intermittently may be recorded as down between failures, and a few
+    // consecutive failures need not be recorded as an outage.
     let had_rate = |now: i64| {
         may_have_failure_rate(ctx, monitor, now + MAX_BACKDATE_INTERVALS * timeline.max_interval)
     };
@@ -168,7 +169,8 @@ impl<'a> MonitorTimeline<'a> {
         long_failures.map(|span| span.start + 2 * self.max_interval..span.end - STEP_MS).collect()
     }
 
-    /// Returns `true` if the region may be down, or has no vote and therefore lowers the quorum.
+    /// Returns `true` if the region may be down, or hasn't checked the target yet and therefore
+    /// lowers the quorum.
     fn may_fail(&self, region: RegionIndex, now: i64) -> bool {
         let Self { ctx, monitor, .. } = *self;
         let Some(policy) = self.active_config(now).map(|config| config.thresholds) else {

@@ -10,9 +10,10 @@ use crate::world::truth::FailureLevel;
 use hyperverge_control_core::correlation::Verdict;
 
 /// Maximum time that a verdict may lag behind the results, excluding transaction time, in
-/// milliseconds. A region that has caught up is only evaluated in a later round.
+/// milliseconds. A region that has cleared its backlog isn't evaluated until a later periodic run.
 const MAX_LAG_MS: i64 = 10_000;
-/// A vote within this many milliseconds of becoming stale may or may not be counted.
+/// A result within this many milliseconds of becoming stale may or may not count towards the
+/// quorum.
 const STALENESS_MARGIN_MS: i64 = 5_000;
 
 /// The time at which each kind of verdict mismatch started.
@@ -142,7 +143,7 @@ impl VerdictChecker {
         });
         let hard_faults: Vec<_> = hard_faults.collect();
 
-        // Ignore distrusted agents, which temporarily have no vote.
+        // Ignore agents that are marked as faulty, because their results are temporarily excluded.
         let can_vote = |region: &usize| {
             let assignment = ctx.control.db.assignments.get(&(monitor, *region));
             assignment.is_some_and(|row| ctx.control.db.distrusted.get(&row.agent).is_none())

@@ -118,8 +118,8 @@ fn detection_time(changes: &[(i64, Verdict)], effect: &FaultEffect, until: i64) 
     during_fault.clone().find(|(_, verdict)| matches_fault(*verdict)).map(|(at, _)| *at)
 }
 
-/// Returns the number of opening alerts for the affected monitors, and the time and group wait of
-/// the first alert.
+/// Returns the number of new-incident alerts for `monitors`, along with when the first was sent and
+/// how long it was delayed for grouping.
 fn count_alerts(
     world: &World,
     effect: &FaultEffect,

@@ -34,10 +34,10 @@ pub struct Report {
     pub suppressed: Vec<SuppressionRecord>,
     pub detections: Vec<Detection>,
     pub counts: RunStats,
-    /// Number of confirmation rounds that were requested.
+    /// Number of times that confirmation checks were requested.
     #[serde(rename = "bursts_asked")]
     pub confirmations_requested: u64,
-    /// Number of confirmation rounds that were skipped, by reason.
+    /// Number of times that confirmation checks were skipped, by reason.
     #[serde(rename = "bursts_kept")]
     pub confirmations_skipped: BTreeMap<&'static str, u64>,
     #[serde(rename = "votes_lost")]
@@ -86,7 +86,7 @@ pub struct VerdictRecord {
     pub scope: Option<String>,
     /// When the new verdict took effect, according to HyperVerge.
     pub since_ms: i64,
-    /// A human-readable summary of the region votes.
+    /// A human-readable summary of the region states that led to the verdict.
     pub vote: String,
 }
 
@@ -133,7 +133,8 @@ pub struct GroupRecord {
     /// One of `parent`, `certificate`, `host`, `address`, `network` or `region`.
     pub cause_kind: String,
     pub cause: String,
-    /// Whether the group is only sent to routes that explicitly match below-quorum incidents.
+    /// Whether too few regions are failing to reach the quorum. Such a group is only sent to routes
+    /// that explicitly match it.
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
     pub opened_ms: i64,
@@ -171,7 +172,7 @@ pub struct SuppressionRecord {
     pub reason: String,
 }
 
-/// Records that an agent lost or regained trust.
+/// Records that an agent was marked as faulty, or as healthy again.
 #[derive(Debug, Clone, Serialize)]
 pub struct TrustRecord {
     pub at_ms: i64,
@@ -201,7 +202,7 @@ pub struct Detection {
     /// Delay from the start of the fault to its first alert, excluding the group wait.
     pub page_delay_ms: Option<i64>,
     pub group_wait_ms: Option<i64>,
-    /// Number of opening alerts sent for the fault.
+    /// Number of new-incident alerts sent for the fault.
     pub pages: usize,
 }
 

@@ -181,8 +181,8 @@ fn check_suppressions(scenario: &Scenario, errors: &mut ValidationErrors) {
             continue;
         }
 
-        // Validate both kinds as maintenance windows, because scenarios use the `name` field for
-        // both.
+        // Validate silences as if they were maintenance windows, because in a scenario file both
+        // have a `name` field.
         for problem in build_suppression(SuppressionKind::Maintenance, entry, SuppressionId::nil())
             .validate(Timestamp::UNIX_EPOCH)
         {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Expectations {
-    /// Expected number of opening notifications.
+    /// Expected number of notifications about newly opened incidents.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub opened: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -46,8 +46,8 @@ pub struct ScenarioFile {
     /// Length of the run. By default, the run ends `settle` after the last fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duration: Option<Span>,
-    /// Time after the last fault by which the system must have settled. Defaults to 15 minutes, or
-    /// longer if the monitors' policies require it.
+    /// Time after the last fault by which the system must have fully recovered. Defaults to 15
+    /// minutes, or longer if the monitors' policies require it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle: Option<Span>,
     /// The regions, each given as a name or as a table of settings.
@@ -121,7 +121,8 @@ pub struct Region {
 pub struct ControlConfig {
     /// Number of replicas sharing the database, from 1 to 5.
     pub replicas: u32,
-    /// How long an opening notification waits for related incidents.
+    /// How long a new incident's notification is delayed so that related incidents can be grouped
+    /// with it.
     pub group_wait: Span,
     /// Maximum duration of a transaction. Each takes a random time between 1 ms and this value.
     #[serde(rename = "transaction")]
@@ -182,7 +183,7 @@ pub struct Scenario {
     pub seed: u64,
     /// Length of the run, in milliseconds.
     pub duration: i64,
-    /// Time allowed for the system to settle after the last fault, in milliseconds.
+    /// Time allowed for the system to recover after the last fault, in milliseconds.
     pub settle_ms: i64,
     pub regions: Vec<Region>,
     pub monitors: Vec<Monitor>,

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 pub(super) struct ValidationErrors(Vec<FieldProblem>);
 
 impl ValidationErrors {
-    /// Records that `field` violates `rule` if `condition` is false.
+    /// Records an error with `message` for `field` if `condition` is false.
     pub(super) fn ensure(
         &mut self,
         condition: bool,
@@ -28,7 +28,7 @@ impl ValidationErrors {
         }
     }
 
-    /// Records an error for each name that is not in `known`.
+    /// Records an error for each name that is not in `known_names`.
     pub(super) fn ensure_known<'a>(
         &mut self,
         names: impl Iterator<Item = &'a String>,

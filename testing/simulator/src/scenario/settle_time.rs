@@ -12,12 +12,12 @@ use crate::world::truth::{FaultEffect, GroundTruth, agent_regions};
 use hyperverge_control_core::vantage::MIN_DISTRUST;
 use hyperverge_protocol::monitor::Flap;
 
-/// Default settle time, in milliseconds.
+/// Default time allowed for the system to recover after the last fault, in milliseconds.
 const DEFAULT_SETTLE_MS: i64 = 900_000;
 /// Allowance for message delivery, backoff and task intervals, in milliseconds.
 const SLACK_MS: i64 = 60_000;
 
-/// The minimum settle time for a scenario.
+/// The minimum time that a scenario needs to recover after its last fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct MinSettleTime {
     pub(super) duration_ms: i64,
@@ -25,13 +25,14 @@ pub(super) struct MinSettleTime {
     pub(super) reason: String,
 }
 
-/// Returns the settle time in milliseconds for a scenario that doesn't specify one.
+/// Returns the recovery time to allow after the last fault, in milliseconds, for a scenario that
+/// doesn't specify `settle`.
 pub(super) fn default_settle_ms(scenario: &Scenario) -> i64 {
     min_settle_time(scenario).duration_ms.saturating_add(SLACK_MS).max(DEFAULT_SETTLE_MS)
 }
 
-/// Returns the minimum settle time, considering both the initial and final configuration of each
-/// monitor.
+/// Returns the minimum time needed to recover after the last fault, considering both the initial
+/// and final configuration of each monitor.
 pub(super) fn min_settle_time(scenario: &Scenario) -> MinSettleTime {
     if scenario.changes.is_empty() {
         return min_for_config(scenario);
@@ -80,8 +81,8 @@ fn disrupts_infrastructure(effect: &FaultEffect) -> bool {
     effect.kind.component() != Component::Target && effect.kind != FaultKind::AgentClock
 }
 
-/// Returns the largest backward step of the database clock, in milliseconds. No result counts as
-/// new until the clock has caught up.
+/// Returns the largest backward jump of the database clock, in milliseconds. New results look
+/// outdated until the clock has caught up.
 fn max_clock_rewind_ms(scenario: &Scenario) -> i64 {
     let steps = scenario.faults.iter().filter(|fault| fault.kind == FaultKind::ControlClock);
     let backward_steps = steps
@@ -117,8 +118,8 @@ fn monitor_settle_time(
     }
 }
 
-/// Returns `true` if the fault makes the monitor's agents report false failures. These open a
-/// below-quorum incident, which also counts towards flapping.
+/// Returns `true` if the fault makes the monitor's agents report false failures. Even without a
+/// quorum, these failures open an incident that counts towards flapping.
 fn causes_false_failures(topology: &Topology, fault: &FaultEffect, config: &MonitorConfig) -> bool {
     matches!(fault.kind, FaultKind::AgentDns | FaultKind::AgentEgress)
         && agent_regions(topology, &fault.agents)
@@ -126,8 +127,7 @@ fn causes_false_failures(topology: &Topology, fault: &FaultEffect, config: &Moni
             .any(|region| config.regions.contains(region))
 }
 
-/// Returns `true` if the faults in `failing` could change a monitor's state often enough to count
-/// as flapping.
+/// Returns `true` if `faults` could change a monitor's state often enough to count as flapping.
 fn may_flap(truth: &GroundTruth, failing: &[&FaultEffect], flap: &Flap, stale_after: i64) -> bool {
     if flap.changes == 0 || failing.is_empty() {
         return false;
@@ -157,8 +157,8 @@ fn may_flap(truth: &GroundTruth, failing: &[&FaultEffect], flap: &Flap, stale_af
     })
 }
 
-/// Returns `true` if the fault can cost agents their votes, through false failures or by keeping
-/// them offline until their results are stale.
+/// Returns `true` if the fault can stop agents from counting towards the quorum, by causing false
+/// failures or by keeping them offline until their results are stale.
 fn may_break_quorum(fault: &FaultEffect, stale_after: i64) -> bool {
     let breaks_checks = matches!(
         fault.kind,

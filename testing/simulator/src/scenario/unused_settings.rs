@@ -62,7 +62,8 @@ pub(super) fn strip_unused(scenario: &Scenario) -> ScenarioFile {
 
     let end = last_disruption_at(&file);
     if file.duration.is_none() && end < scenario.last_disruption_at() {
-        // The last fault now ends earlier, so extend the settle time to keep the run's length.
+        // The last fault now ends earlier, so extend the recovery period (`settle`) to keep the
+        // run's length unchanged.
         file.settle =
             Some(span_from_millis(scenario.settle_ms + scenario.last_disruption_at() - end));
     }

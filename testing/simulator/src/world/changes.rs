@@ -14,8 +14,8 @@ impl World {
             .pick_replica(self.now)
             .filter(|_| self.control.is_database_reachable(self.now));
 
-        // Each change creates one revision, so comparing the counts keeps a monitor's changes in
-        // order.
+        // Apply a monitor's changes in order. Each change creates one revision, so the revision
+        // count shows whether all earlier changes have been applied.
         let monitor = self.scenario.changes[index].monitor;
         let earlier =
             self.scenario.changes[..index].iter().filter(|change| change.monitor == monitor);

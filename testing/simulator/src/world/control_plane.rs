@@ -66,7 +66,8 @@ impl World {
                 self.counts.transactions += 1;
                 let outcome = self.control.commit(*pending, self.now);
                 if let Some((work, attempt, delay)) = outcome.retry {
-                    // Waiting for a lease or for orders to be signed doesn't count as a conflict.
+                    // Retries to acquire a lease or sign confirmation requests don't count as
+                    // transaction conflicts.
                     let is_waiting = matches!(work, Work::AcquireLease(_) | Work::SignOrders);
                     self.counts.conflicts += u64::from(!is_waiting);
                     let retry = Event::Retry { replica, epoch, work, attempt };
@@ -130,7 +131,7 @@ impl World {
         }
     }
 
-    /// Sends any unsent confirmation orders to the replica's sessions.
+    /// Sends any unsent confirmation requests to the agents connected to the replica.
     fn send_orders(&mut self, replica: usize) {
         if self.control.is_database_reachable(self.now) {
             let orders = self.control.take_unsent_orders(&self.topology, replica, self.now);

@@ -35,7 +35,8 @@ pub struct Topology {
     pub routes: Vec<Route>,
     pub suppressions: Vec<Suppression>,
     pub replicas: usize,
-    /// How long an opening notification waits for related incidents.
+    /// How long a new incident's notification is delayed so that related incidents can be grouped
+    /// with it.
     pub group_wait_ms: i64,
     /// Maximum duration of a database transaction.
     pub max_transaction_ms: i64,
@@ -71,7 +72,7 @@ pub struct MonitorConfig {
     /// Time of the last change, in milliseconds since the start of the run.
     pub changed_at: Option<i64>,
     pub thresholds: Thresholds,
-    /// The regions that check and vote on this monitor, sorted by name.
+    /// The regions that check this monitor and count towards its quorum, sorted by name.
     pub regions: Vec<RegionIndex>,
     /// Number of failing regions needed to mark the monitor as down.
     pub quorum: usize,

@@ -205,7 +205,7 @@ fn rewording_does_not_change_redaction() {
         let original = result_row(Reason::Response, message, "");
         assert!(original.message.ends_with(ending), "{}", original.message);
 
-        // The gateway also redacts the results of trial checks.
+        // Redact the row again, as the gateway does for the results of test runs.
         redact_row(&mut reworded);
         assert_eq!(reworded.message, reword_text(&original.message));
     }

@@ -1,5 +1,5 @@
-//! Tests that strict validation rejects settings that have no effect, and reports the field and
-//! rule.
+//! Tests that strict validation rejects settings that have no effect, and reports the field and the
+//! reason.
 
 use hyperverge_sim::generate;
 use hyperverge_sim::scenario::{read, read_strict};
@@ -413,7 +413,8 @@ fn rejects_reversed_expectation_range() {
     assert_rejected(&text, "expect.opened must be [least, most]");
 }
 
-/// The minimum settle time is derived from the monitors' policies.
+/// The minimum recovery period after the last fault (`settle`) is derived from the monitors'
+/// policies.
 #[test]
 fn rejects_settle_time_shorter_than_policies_require() {
     let scenario = |header: &str, monitor: &str, faults: &str| {

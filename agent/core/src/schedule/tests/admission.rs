@@ -1,4 +1,5 @@
-//! Tests for concurrency limits, the slow quota and the per-tick start limit.
+//! Tests the limits on concurrent checks, on slow monitors, and on checks started per scheduler
+//! tick.
 
 use super::*;
 use crate::limits::{
@@ -103,7 +104,7 @@ fn slow_quota_protects_healthy_monitors_when_half_hang() {
     let missed_healthy = sim.missed.iter().filter(|missed| !hangs(missed.monitor.as_u128() as i64));
     assert_eq!(missed_healthy.count(), 0);
 
-    // The 500 hanging monitors share the slow quota of 150 concurrent checks.
+    // The 500 hanging monitors share the 150 concurrent checks that slow monitors are allowed.
     let mut starts_by_monitor: BTreeMap<i64, u32> = BTreeMap::new();
     for (monitor, _) in sim.started.iter().filter(|(monitor, _)| hangs(*monitor)) {
         *starts_by_monitor.entry(*monitor).or_default() += 1;
@@ -160,7 +161,7 @@ fn parked_slot_starts_when_target_has_capacity() {
     let (first, _) = drain(&mut schedule);
     assert_eq!(first.len(), 1, "both watch the same host");
     assert!(!schedule.is_throttled());
-    // Replacing the assignment set must preserve both the running check and the parked slot.
+    // Replacing the assignments must preserve both the running check and the waiting check.
     schedule.set_assignments(
         vec![test_assignment(4, 1, 60_000), test_assignment(1, 1, 60_000)],
         10,
@@ -197,7 +198,7 @@ fn parked_fast_monitor_is_not_blocked_by_slow_monitors() {
         admission.enqueue(position, None, slow);
     }
     assert_eq!(start(&mut admission, 0, false), None, "all met the cap");
-    // Use up the slow quota of one check on the other target.
+    // Start a slow check on the other target, which reaches the limit of one concurrent slow check.
     admission.enqueue(4, None, true);
     assert_eq!(start(&mut admission, 1, true), Some(4));
     admission.on_check_finished(Some(0), false);
@@ -312,7 +313,7 @@ fn start_limit_adapts_to_tick_duration() {
         sim.started.len() - before
     };
 
-    // Applying the assignment set was also a tick, so the first count is doubled.
+    // The first count is doubled, because applying the assignments also ran a scheduler tick.
     assert_eq!(tick(TARGET_TICK_US * 3 / 4), 2 * INITIAL_STARTS_PER_TICK);
     assert_eq!(tick(TARGET_TICK_US + 1), INITIAL_STARTS_PER_TICK);
     assert_eq!(tick(TARGET_TICK_US + 1), INITIAL_STARTS_PER_TICK / 2);

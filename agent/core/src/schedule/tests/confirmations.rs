@@ -1,4 +1,5 @@
-//! Tests for confirmation rounds, and a model of their invariants for the property tests.
+//! Tests for the extra checks that confirm a failure, and a model of their invariants for the
+//! property tests.
 
 use super::*;
 use crate::limits::{MAX_ACTIVE_CONFIRMATIONS, MAX_CONFIRMATION_SKEW_MS};
@@ -345,7 +346,7 @@ fn abandoned_confirmation_counts_as_failure_without_missed_slot() {
     assert!(started.is_empty() && missed.is_empty());
 }
 
-/// Checks the invariants of confirmation rounds during property tests.
+/// Verifies the invariants of confirmation checks during property tests.
 #[derive(Default)]
 pub(super) struct ConfirmationModel {
     next_id: u128,
@@ -363,7 +364,8 @@ struct AcceptedOrder {
 }
 
 impl ConfirmationModel {
-    /// Submits `order` with a new ID, or occasionally resubmits the previous order instead.
+    /// Submits a confirmation request with a new ID, or occasionally resubmits the previous request
+    /// instead.
     pub(super) fn submit(
         &mut self,
         schedule: &mut Schedule<()>,

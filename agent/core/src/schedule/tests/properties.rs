@@ -13,7 +13,7 @@ enum Step {
     /// Finishes the oldest running check, successfully if `true`.
     FinishOldest(bool),
     FinishLatest(bool),
-    /// Orders a confirmation round: `(monitor, max failures, age in ms, lifetime in ms)`.
+    /// Requests confirmation checks: `(monitor, max failures, age in ms, lifetime in ms)`.
     Confirm(u128, u32, i64, i64),
     /// Applies a set of `(monitor, interval)` assignments, with new revisions if the flag is set.
     Replace(Vec<(u128, i64)>, bool),
@@ -36,7 +36,7 @@ fn arb_step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// A reference model that tracks which slots were assigned, started and missed.
+/// A reference model that tracks which scheduled checks were assigned, started and missed.
 struct Model {
     schedule: Schedule<()>,
     now: Now,
@@ -44,19 +44,20 @@ struct Model {
     max_time_ms: i64,
     started: Slots,
     missed: Slots,
-    /// The leading part of each missed range that is too long to track slot by slot, as
+    /// The start of each range of missed checks that is too long to track individually, as
     /// `(monitor, revision, first, last)`.
     long_missed_ranges: Vec<(u128, u64, i64, i64)>,
     /// Running checks, with their start times on the boot clock.
     running: Vec<(DueCheck<()>, i64)>,
     assignments: BTreeMap<u128, AssignedMonitor<()>>,
-    /// Removed assignments, each with its last slot.
+    /// Removed assignments, each with the number of its last check.
     retired: Vec<(AssignedMonitor<()>, i64)>,
     revision: u64,
     confirmations: ConfirmationModel,
 }
 
-/// Returns the last slot that the previous agent runs if a new set is issued at `now_ms`.
+/// Returns the number of the last check that the previous agent runs if the monitor is reassigned
+/// at `now_ms`.
 fn last_slot_before_handover(assigned: &AssignedMonitor<()>, now_ms: i64) -> i64 {
     assigned.slot_at(now_ms + assigned.interval_ms.min(2_000))
 }
@@ -179,8 +180,8 @@ impl Model {
         }
         self.max_time_ms = now_ms;
 
-        // Slots that are in the future again may be repeated, and assignments with a future start
-        // are brought forward.
+        // After the clock steps back, checks that are in the future again may be repeated, and
+        // assignments that start in the future are moved earlier.
         let retired = self.retired.iter().map(|(retired, _)| retired);
         let latest: BTreeMap<_, _> = (self.assignments.values().chain(retired))
             .map(|assignment| {
@@ -255,7 +256,8 @@ impl Model {
         self.record_effects()
     }
 
-    /// Asserts that every assigned slot up to `complete_through` has finished or been missed.
+    /// Asserts that every check in the period that the schedule reports as complete has finished or
+    /// been reported as missed.
     fn assert_no_lost_slots(&mut self) -> Result<(), TestCaseError> {
         let through = self.schedule.complete_through(self.now.control_ms).expect("a set came");
         prop_assert!(through <= self.now.control_ms);
@@ -283,7 +285,7 @@ impl Model {
             }
         }
 
-        // Drop retired assignments whose slots have all been verified.
+        // Forget removed assignments once all their checks have been verified.
         self.retired.retain(|(ended, last)| ended.slot_at(through) < *last);
         Ok(())
     }
@@ -313,8 +315,8 @@ impl Model {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(2 * ProptestConfig::default().cases))]
 
-    /// No slot is repeated or lost, regardless of clock steps, assignment changes and
-    /// confirmations. Confirmation rounds follow their orders and respect the concurrency limits.
+    /// No scheduled check is repeated or lost, regardless of clock steps, assignment changes and
+    /// confirmations. Confirmation checks run as requested and respect the concurrency limits.
     #[test]
     fn every_slot_is_started_or_missed_exactly_once(
         steps in prop::collection::vec(arb_step(), 1..120),

@@ -1,4 +1,4 @@
-//! Tests for clock steps, slot expiry and handover between assignment sets.
+//! Tests for clock steps, checks that expire while waiting, and reassignment of monitors.
 
 use super::*;
 use crate::limits::{CATCH_UP_WINDOW_MS, MAX_SLOT_WAIT_MS};
@@ -43,7 +43,7 @@ fn backward_step_during_hung_check_misses_no_slots() {
     let start = YEAR;
     schedule.set_assignments(vec![test_assignment(1, 1, 60 * SECOND)], start, i64::MAX, at(start));
     run_for(&mut schedule, start, 120 * SECOND);
-    // Step the clock back while a check hangs, so that the slot queued behind it is now in the
+    // Step the clock back while a check hangs, so that the check queued behind it is now in the
     // future.
     schedule.handle_timeout(at(start + 180 * SECOND));
     let (hung, _) = drain(&mut schedule);
@@ -132,7 +132,7 @@ fn waiting_slot_expires_and_keeps_queue_position() {
     tick_seconds(&mut schedule, 81..=110);
     schedule.handle_finished(third[0].ticket, Outcome::Fail, at(110_000));
     assert_eq!(schedule.complete_through(110_000), Some(110_000));
-    // The monitor whose slot expired kept its queue position, so it runs next.
+    // The monitor whose waiting check expired kept its queue position, so it runs next.
     tick_seconds(&mut schedule, 111..=120);
     let (fourth, _) = drain(&mut schedule);
     assert_eq!(fourth[0].monitor.as_u128(), other);
@@ -206,7 +206,7 @@ fn removed_assignment_runs_until_successor_starts() {
         at(0),
     );
     run_for(&mut schedule, 0, 5_500);
-    // The set is issued at 5.6 s and arrives 0.2 s later. Successors take over after 6.6 s.
+    // The new assignments are issued at 5.6 s, arrive 0.2 s later, and take effect after 6.6 s.
     let new_revision = AssignedMonitor { first_slot: 7, ..test_assignment(2, 2, SECOND) };
     schedule.set_assignments(vec![new_revision], 5_600, i64::MAX, at(5_800));
     assert_eq!(schedule.assignment_count(), 1);
@@ -231,8 +231,8 @@ fn delayed_set_reports_all_skipped_slots() {
     let set = vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, SECOND)];
     schedule.set_assignments(set, 0, i64::MAX, at(0));
     let (first, _) = drain(&mut schedule);
-    // The second monitor is queued behind the first, and there is no tick until the new set
-    // arrives.
+    // The second monitor is queued behind the first, and the scheduler doesn't run again until the
+    // new assignments arrive.
     schedule.set_assignments(Vec::new(), 2_600, i64::MAX, at(20_000));
     let (_, missed) = drain(&mut schedule);
     let reported: BTreeSet<_> = (missed.iter())

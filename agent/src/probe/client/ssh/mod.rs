@@ -23,8 +23,9 @@ use hyperverge_protocol::probes::ssh;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-/// How long to wait before repeating a failed key search, unless the server's key changes. OpenSSH
-/// blocks hosts that connect more than once a second without logging in.
+/// How long to wait before trying all of a server's host key types again after none matched, unless
+/// the server's key changes. OpenSSH blocks hosts that connect more than once a second without
+/// logging in.
 const KEY_SEARCH_COOLDOWN: Duration = Duration::from_secs(60);
 
 /// The probe for `kind: ssh` monitors.

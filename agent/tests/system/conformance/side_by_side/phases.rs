@@ -45,7 +45,7 @@ struct PhaseSamples {
     exporter_ms: Vec<f64>,
 }
 
-/// A target for both tools to probe, and the phases to compare.
+/// A target for the agent and the blackbox exporter to probe, and the phases to compare.
 struct Scenario {
     kind: &'static str,
     module: &'static str,

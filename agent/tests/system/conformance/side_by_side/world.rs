@@ -1,5 +1,5 @@
-//! The servers that both tools probe: Debian's nginx and Unbound, and several deliberately broken
-//! listeners.
+//! The servers probed by both the agent and the blackbox exporter: Debian's nginx and Unbound, and
+//! several deliberately broken listeners.
 
 use super::blackbox::Blackbox;
 use crate::conformance::network::Network;
@@ -87,7 +87,7 @@ pub(super) fn run_comparison(test_name: &str, cases: impl FnOnce() -> Vec<TestCa
     });
 }
 
-/// A target, its configuration for each tool, and the expected result.
+/// A target, its configuration for the agent and the blackbox exporter, and the expected result.
 pub(super) struct TestCase {
     pub(super) module: &'static str,
     /// The target to pass to the exporter.
@@ -122,7 +122,8 @@ impl Fixture {
         }
     }
 
-    /// Runs `case` with both tools, and describes any deviation from the expected result.
+    /// Runs `case` with the agent and the blackbox exporter, and describes any deviation from the
+    /// expected result.
     async fn compare(&self, case: &TestCase) -> Option<String> {
         let blackbox = self.blackbox;
         let module = case.module;

@@ -37,7 +37,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Prefetches the stored monitors with the same names as the `upcoming` resources.
+    /// Prefetches the stored monitors that have the same names as `upcoming_resources`.
     pub(super) async fn prefetch(
         &mut self,
         tx: &mut Tx,

@@ -52,7 +52,7 @@ pub(crate) struct UpsertOutcome {
 pub(super) trait ManagedResource {
     type Id;
 
-    /// Updates the `existing` resource, or creates it if there is none.
+    /// Updates the resource `existing_id`, or creates a new resource if that is `None`.
     async fn upsert(
         tx: &mut Tx,
         api: &Api,

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the indices of `monitors`, given as `(name, dependencies)`, in dependency order.
 ///
-/// This cycles through the list, emitting each monitor whose dependencies have been emitted. If the
-/// remaining monitors form a cycle, the next one is emitted anyway, which can be applied if its
-/// dependencies are already stored.
+/// This loops over the list, emitting each monitor whose dependencies have been emitted. If the
+/// remaining monitors form a cycle, the next monitor is emitted anyway, because it can still be
+/// applied if its dependencies are already stored.
 pub(super) fn dependency_order(monitors: &[(&str, &[String])]) -> Vec<usize> {
     let mut children: BTreeMap<&str, Vec<usize>> =
         monitors.iter().map(|(name, _)| (*name, Vec::new())).collect();

@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 use uuid::Uuid;
 
-/// Deletes the source's resources that are not in `applied`. A resource that is still referenced is
-/// retried after the others.
+/// Deletes the source's resources that are not in `applied_resources`. A resource that is still
+/// referenced is retried after the others.
 pub(super) async fn prune(
     tx: &mut Tx,
     caller: Caller,
@@ -31,8 +31,8 @@ pub(super) async fn prune(
     let mut queue: VecDeque<(ResourceKind, Uuid, _)> =
         managed.filter(|(kind, id, _)| !applied.contains(&(*kind, *id))).collect();
 
-    // Delete referrers first: the first group references monitors, and monitors and routes
-    // reference channels.
+    // Delete each resource before those that it references. Maintenance windows, status pages, SLOs
+    // and report schedules reference monitors, and monitors and routes reference channels.
     queue.make_contiguous().sort_by_key(|(kind, ..)| match kind {
         ResourceKind::MaintenanceWindow
         | ResourceKind::StatusPage

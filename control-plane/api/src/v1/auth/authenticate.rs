@@ -11,8 +11,8 @@ use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, known_addresses};
 
-/// Verifies the credentials and returns the user, recording `network` as known for their account.
-/// Failed attempts are counted by `throttle`.
+/// Verifies the credentials and returns the user, remembering that they have signed in from
+/// `network`. Failed attempts are counted by `throttle`.
 pub(in crate::v1) async fn authenticate_user(
     api: &Api,
     throttle: &Throttle,

@@ -24,8 +24,8 @@ pub(super) struct CachedDashboard {
     pub(super) last_refresh: Option<(Instant, Duration)>,
     /// The database time of the last refresh.
     refreshed_at: Timestamp,
-    /// The earliest database time from which changes are known, initially that of the first
-    /// refresh.
+    /// The earliest database time for which changes can be listed. Initially, this is the time of
+    /// the first refresh.
     history_start: Timestamp,
     regions: Vec<String>,
     counts: types::BoardCounts,

@@ -65,8 +65,8 @@ impl BoardReader {
         let due: Vec<MonitorId> = due.map(|(_, (id, _))| *id).collect();
         drop(tx);
 
-        // If a monitor changes during this load, its stamp changes too, so the next refresh reloads
-        // it.
+        // If a monitor changes during this load, its fingerprint changes too, so the next refresh
+        // reloads it.
         let load_page = |ids| load_items(store, &context, ids);
         let pages: Vec<_> = due.chunks(DASHBOARD_PAGE_SIZE).map(load_page).collect();
         let items =

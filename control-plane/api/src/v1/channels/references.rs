@@ -94,9 +94,10 @@ pub(super) async fn lock_for_update(
     super::lock_channel(tx, organisation, id).await
 }
 
-/// Replaces all references to the name `from` with the new name of `channel`, which must be locked.
+/// Replaces all references to `old_name` with the new name of `channel`, which must be locked.
 ///
-/// Each updated resource gets a new revision and an audit log entry. Its source is unchanged.
+/// Each updated resource gets a new revision and an audit log entry. The source that manages it as
+/// code is unchanged.
 pub(super) async fn propagate_rename(
     ctx: &mut Context<'_>,
     keys: &Keys,

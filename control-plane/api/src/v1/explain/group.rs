@@ -1,5 +1,5 @@
-//! Describes an incident's group, including the shared cause and the lead incident that notifies on
-//! the group's behalf.
+//! Describes an incident's group, including the shared cause and the primary incident, which sends
+//! notifications on the group's behalf.
 
 use crate::limits::MAX_GROUP_MEMBERS_IN_LIST;
 use crate::v1::groups::to_group_member;
@@ -71,8 +71,9 @@ pub(super) async fn load_group_at(
 
 /// Returns `true` if, at time `at`, the incident was still in the group that it last joined.
 ///
-/// Only current membership is stored. For earlier times, a suppressed member is considered to have
-/// left the group once its own notification was decided.
+/// Only current membership is stored. For earlier times, an incident whose notification was
+/// suppressed is considered to have left the group once a later decision was made about that
+/// notification.
 fn is_still_member(last_join: &GroupMembership, incident: &Incident, at: Timestamp) -> bool {
     let has_left = at == Timestamp::MAX || last_join.suppressed && last_join.has_later_decision;
     incident.group_id == Some(last_join.group_id) || !has_left

@@ -31,7 +31,7 @@ use std::collections::BTreeSet;
 
 /// Maximum number of recent decisions returned, in addition to the incident's first decision.
 const MAX_RECENT_EVENTS: i64 = 199;
-/// Maximum number of confirmation rounds returned.
+/// Maximum number of batches of failure confirmation checks included in the explanation.
 const MAX_CONFIRMATION_ROUNDS: i64 = 20;
 /// Maximum clock skew between agents and the control plane.
 const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_secs(5);

@@ -31,9 +31,9 @@ use serde::Deserialize;
 
 /// Maximum number of checks returned per region.
 const MAX_CHECKS_PER_REGION: usize = 5;
-/// Maximum number of confirmation rounds returned.
+/// Maximum number of batches of failure confirmation checks included in the explanation.
 const MAX_CONFIRMATION_ROUNDS: i64 = 20;
-/// How far before the requested time to search for confirmation rounds.
+/// How far before the requested time to search for checks that were run to confirm a failure.
 const CONFIRMATION_LOOKBACK: TimeDelta = TimeDelta::from_mins(10);
 /// Limits on the history loaded to reconstruct the monitor's state.
 const HISTORY_LIMITS: LoadOptions = LoadOptions {

@@ -160,8 +160,8 @@ fn undelivered_state(
 
 /// Returns the notification that was pending at time `at`, preferring outage notifications.
 ///
-/// Low-priority notifications are ignored while the verdict is up, because they are then only sent
-/// through routes.
+/// Low-priority notifications are ignored while the monitor is up, because they are then only sent
+/// if a notification route matches them.
 pub(super) fn find_pending_intent(
     intents: &[StoredIntent],
     verdict: Verdict,
@@ -185,7 +185,7 @@ fn pending_reason(intent: &StoredIntent, events: &[Event], at: Timestamp) -> Str
                 format_utc(intent.due_at)
             )
         }
-        // Ignore the intent's suppression reason, because it was recorded after `at`.
+        // Ignore the notification's suppression reason, because it was recorded after `at`.
         (None, Some(_)) if intent.due_at > at => "other incidents may have the same cause".into(),
         (None, _) => "it was due, but not sent yet".into(),
     }

@@ -34,7 +34,7 @@ struct GroupView {
     state: GroupState,
     opened_at: ApiTimestamp,
     resolved_at: Option<ApiTimestamp>,
-    /// The ID of the lead incident, which sends notifications on behalf of the group.
+    /// The ID of the primary incident, which sends notifications on behalf of the group.
     lead: Uuid,
     /// Whether a notification for the group has been delivered.
     paged: bool,

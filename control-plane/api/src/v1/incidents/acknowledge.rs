@@ -14,8 +14,8 @@ use hyperverge_control_store::{Tx, audit};
 
 /// Acknowledges an incident, showing others that you are handling it and stopping reminders and
 /// escalation. An existing acknowledgement is kept until it is removed. Acknowledging a group's
-/// lead incident acknowledges the whole group. A resolved incident can only be acknowledged if it
-/// leads a group that is still open.
+/// primary incident acknowledges the whole group. A resolved incident can only be acknowledged if
+/// it is the primary incident of a group that is still open.
 #[utoipa::path(post, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "acknowledge_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::Incident), (status = 409, description = "The incident is resolved")))]
@@ -36,8 +36,8 @@ pub(super) async fn acknowledge(
     Ok(Json(view))
 }
 
-/// Removes the acknowledgement from an incident and any group that it leads. Reminders and
-/// escalation resume, and overdue steps run immediately.
+/// Removes the acknowledgement from an incident or, for a group's primary incident, from the whole
+/// group. Reminders and escalation resume, and overdue steps run immediately.
 #[utoipa::path(delete, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "unacknowledge_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::Incident), (status = 409, description = "The incident is resolved")))]
@@ -60,7 +60,8 @@ pub(super) async fn unacknowledge(
     Ok(Json(view))
 }
 
-/// Loads an incident, returning an error unless it is open or leads a group with an open member.
+/// Loads an incident, returning an error unless it is open or is the primary incident of a group
+/// that has an open member.
 async fn load_unresolved(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,5 +1,5 @@
-//! Reports the settling period of flapping incidents, and handles `POST /incidents/{id}/resolve`,
-//! which ends that period early.
+//! Reports how long a flapping monitor must stay up before its incident resolves, and handles
+//! `POST /incidents/{id}/resolve`, which skips that wait.
 
 use super::build_incident_response;
 use crate::caller::Editor;

@@ -13,7 +13,7 @@ use hyperverge_control_core::paging::{FORECAST_HORIZON, FollowUp, RecipientResol
 use hyperverge_control_services::alerts::load_alerts;
 
 /// Returns an incident's next escalation, next reminder and any active suppression. For a group's
-/// lead incident, the response covers the whole group.
+/// primary incident, the response covers the whole group.
 #[utoipa::path(get, path = "/incidents/{id}/follow-ups", tag = "incidents", operation_id = "get_incident_follow_ups",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::IncidentFollowUps)))]

@@ -1,4 +1,4 @@
-//! `GET /incidents/{id}/lanes`.
+//! `GET /incidents/{id}/lanes`, which returns a timeline of each region's state during an incident.
 
 use crate::caller::Viewer;
 use crate::input::Id;

@@ -116,8 +116,8 @@ pub(super) fn has_expired(new: &NewSuppression, now: Timestamp) -> bool {
         && new.starts_at.is_none_or(|start| start.0 < new.ends_at.0)
 }
 
-/// Returns `true` if applying `new` at the time `row` was created would have produced the same
-/// schedule and labels.
+/// Returns `true` if applying `new_window` at the time `row` was created would have produced the
+/// same schedule and labels.
 fn has_same_schedule(row: &StoredSuppression, new: &NewSuppression) -> bool {
     let without_end = |repeats: Recurrence| Recurrence { until: NEVER, ..repeats };
     let repeats = new.repeats.clone().map(Recurrence::from).map(without_end);

@@ -111,7 +111,8 @@ fn monitor_etag(monitor: &types::Monitor) -> HeaderValue {
     etag_with_source(tag, monitor.source.as_ref())
 }
 
-/// Replaces `__redacted__` placeholders with the secrets from `stored`, then validates all fields.
+/// Replaces `__redacted__` placeholders with the secrets from `stored_spec`, then validates all
+/// fields.
 fn validate_draft(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
     let Draft { value: spec, problems } = draft;
     let (value, problems) = match restore(spec.clone(), stored) {

@@ -66,7 +66,7 @@ pub(super) fn apply_patch(
 }
 
 /// Renames the patch's `url` key to `target`, and changes the case of its header names to match
-/// `current`.
+/// `current_spec`.
 fn normalize_keys(patch: &mut Map<String, Value>, current: &Value) {
     if let Some(target) = patch.remove("url") {
         patch.entry("target").or_insert(target);

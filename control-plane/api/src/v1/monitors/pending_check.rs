@@ -119,8 +119,8 @@ impl PendingCheck {
     }
 }
 
-/// Builds the API response from the results received so far. `missing` lists the regions that the
-/// check was not sent to.
+/// Builds the API response from the results received so far. `missing_regions` lists the regions
+/// that the check was not sent to.
 pub(super) fn build_check_response(
     quorum: Quorum,
     trace_url: Option<&str>,

@@ -57,7 +57,8 @@ pub(super) fn phases_in_millis(phases: Phases) -> types::Phases {
 pub(super) fn decode_details(stored: &[u8]) -> Option<types::Embedded<Details>> {
     let mut details = wire::Details::decode(stored).ok()?;
 
-    // Failure details aren't part of this field, so it is null if nothing else was recorded.
+    // The response's `details` field excludes failure details, so return `None` if nothing else was
+    // recorded.
     let failure_json = std::mem::take(&mut details.failure_json);
     if !failure_json.is_empty() && details == wire::Details::default() {
         return None;

@@ -50,8 +50,8 @@ impl PendingRename {
             dependents.extend(locked.filter(|dependent| dependent.spec.depends_on.contains(&from)));
         }
 
-        // Lock the monitor states to block the correlator, so that it never sees a mix of old and
-        // new names.
+        // Lock the monitor states, so that incident evaluation never sees a mix of old and new
+        // names.
         ids.push(monitor.id);
         states::lock(tx, organisation, ids).await?;
         Ok(Some(Self { monitor_id: monitor.id, from, to: to.to_owned(), dependents }))

@@ -14,8 +14,8 @@ use hyperverge_protocol::monitor::MonitorSpec;
 pub(in crate::v1) type NameListField =
     (fn(&[String]) -> Field<'_>, fn(&mut MonitorSpec) -> &mut Vec<String>);
 
-/// Replaces `from` with `to` in the given field of each monitor in `referrers`, creating a new
-/// revision of each monitor.
+/// Replaces `old_name` with `new_name` in the given field of each monitor in `referrers`, creating
+/// a new revision of each monitor.
 pub(in crate::v1) async fn rename_in_monitors(
     ctx: &mut Context<'_>,
     keys: &Keys,
@@ -26,8 +26,7 @@ pub(in crate::v1) async fn rename_in_monitors(
     let organisation = ctx.caller.organisation;
     let ids: Vec<MonitorId> = referrers.iter().map(|(id, _)| *id).collect();
     let locked = monitors::lock_all(ctx.tx, organisation, ids.clone()).await?;
-    // Lock the monitor states to block the correlator, so that it never sees a mix of old and new
-    // names.
+    // Lock the monitor states, so that incident evaluation never sees a mix of old and new names.
     states::lock(ctx.tx, organisation, ids).await?;
 
     for (id, name) in &locked {

@@ -153,8 +153,8 @@ pub(in crate::v1) fn result_view(
         agent_id: result.agent_id,
         revision: result.revision,
         slot: result.slot,
-        // Only expose the ID for confirmation checks, because undated rows store the agent's boot
-        // ID in this column.
+        // Only expose the ID for confirmation checks, because results without a reliable timestamp
+        // store the agent's boot ID in this column.
         burst_id: (result.burst_index > 0).then_some(result.position.burst_id.as_uuid()),
         burst_index: result.burst_index,
         due_at: ApiTimestamp::from(result.due.to_millis()),

@@ -21,7 +21,7 @@ pub(super) struct ResolvedSpec {
 /// Resolves the named secrets in `spec`, returning an error if the caller is not allowed to use
 /// them.
 ///
-/// `stored` is the previous version of the monitor, including its inline secrets.
+/// `stored_monitor` is the previous version of the monitor, including its inline secrets.
 pub(super) async fn resolve(
     tx: &mut Tx,
     api: &Api,

@@ -23,7 +23,7 @@ pub(in crate::v1) struct ResolvedSecrets {
 
 /// Loads the secrets named in `references`.
 ///
-/// `stored` holds the ID and current references of the resource being updated. An existing
+/// `stored_resource` holds the ID and current references of the resource being updated. An existing
 /// reference with no usage record predates named secrets, so it is treated as literal text.
 pub(in crate::v1) async fn load_referenced_secrets(
     tx: &mut Tx,

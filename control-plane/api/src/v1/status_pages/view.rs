@@ -139,7 +139,7 @@ impl CrudResource for types::StatusPage {
 }
 
 /// Returns an error for each unknown monitor or region that `page` references. References that are
-/// already in `stored` are allowed.
+/// already in `stored_page` are allowed.
 async fn validate_references(
     ctx: &mut Context<'_>,
     page: &StatusPage,

@@ -60,7 +60,7 @@ pub fn display_urgency(outgoing: &OutgoingMessage) -> Urgency {
     }
 }
 
-/// Formats the message's lead, notes and facts, one per line.
+/// Formats the message's opening sentence, notes and labelled fields, one per line.
 pub(in crate::notification) fn format_summary(message: &Message) -> String {
     let mut lines = vec![message.lead.clone()];
     lines.extend(message.notes.iter().cloned());
@@ -68,7 +68,7 @@ pub(in crate::notification) fn format_summary(message: &Message) -> String {
     lines.join("\n")
 }
 
-/// Formats the affected members and the region states as bulleted lists.
+/// Formats the affected monitors and the region states as bulleted lists.
 pub(in crate::notification) fn format_lists(message: &Message) -> String {
     let mut lines = Vec::new();
     for (title, items) in [("Affected:", &message.members), ("Regions:", &message.regions)] {

@@ -93,8 +93,8 @@ impl Channel for OpsgenieConfig {
 
         // Without `identifierType`, the API accepts the request but does nothing.
         let (url, body) = match kind {
-            // Add a note, because Jira can't edit an alert's text. A channel that missed the
-            // opening has no alert yet, so it falls through to create one.
+            // Add a note, because Jira can't edit an alert's text. If the incident's first
+            // notification was never sent, no alert exists yet, so the next arm creates one.
             NoticeKind::Widened if outgoing.opening_id.is_some() => (
                 format!("{alerts_url}/{alias}/notes?identifierType=alias"),
                 json!({ "note": text, "source": "HyperVerge" }),

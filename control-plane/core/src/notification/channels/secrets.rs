@@ -11,7 +11,7 @@ use std::borrow::Cow;
 /// Separators used to split a secret URL or header, because a receiver may echo just one part of
 /// it.
 const SEPARATORS: [char; 6] = ['/', '?', '&', '=', ' ', ':'];
-/// Parts shorter than this are assumed not to be keys.
+/// Fragments of a secret URL or header that are shorter than this are assumed not to be keys.
 const MIN_SECRET_PART_BYTES: usize = 8;
 
 /// Returns a copy of `config` with each secret replaced by the redaction marker.
@@ -42,7 +42,7 @@ pub fn redact_response(config: &ChannelConfig, body: &str) -> String {
     Redactor::new(patterns, MARKER).redact(body, &[body.len()])
 }
 
-/// Replaces the redaction markers in `new` with the secrets from the `stored` configuration.
+/// Replaces the redaction markers in `new_config` with the secrets from `stored_config`.
 ///
 /// # Errors
 ///

@@ -8,8 +8,8 @@ use crate::incident::{Finding, Incident, IncidentState, Track, severity_with_cau
 use crate::notification::suppression::{ActiveSuppression, incident_suppression};
 use crate::time::{TimeDelta, Timestamp};
 
-/// Delay before reconciling an incident again while it flaps or narrows in scope, because no intent
-/// will trigger that reconciliation.
+/// How often to re-examine the alerts of an incident that is flapping or now affects fewer regions,
+/// because no pending notification will trigger that.
 pub(super) const UNSTABLE_RECHECK_DELAY: TimeDelta = TimeDelta::from_secs(15);
 
 /// Whether an incident may currently trigger a notification.

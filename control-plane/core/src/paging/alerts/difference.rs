@@ -27,7 +27,8 @@ pub(super) struct Alert<'a> {
     pub(super) key: AlertKey,
     pub(super) lead: &'a Incident,
     pub(super) group: Option<&'a StoredGroup>,
-    /// The lead comes first, then the other members in order of first notification and start time.
+    /// The alert's incidents. The primary incident comes first, then the others in order of first
+    /// notification and start time.
     pub(super) members: Vec<Member<'a>>,
 }
 
@@ -35,7 +36,7 @@ pub(super) struct Member<'a> {
     pub(super) incident: &'a Incident,
     pub(super) sent: AlertMembership,
     pub(super) is_notifiable: bool,
-    /// The member's current level, if it is worse than the level last sent to the channel.
+    /// The incident's current alert level, if it is worse than the level last sent to the channel.
     pub(super) raised_level: Option<AlertLevel>,
 }
 
@@ -224,8 +225,9 @@ impl<'a> Reconciler<'a> {
     }
 }
 
-/// Returns `true` if a member is the first to fail globally, or has relapsed while it is the lead
-/// or no other member is down.
+/// Returns `true` if an incident is the first in the alert to fail in every region. Also returns
+/// `true` if an incident has failed again, provided that it is the primary incident or no other is
+/// down.
 fn has_widened(alert: &Alert<'_>) -> bool {
     let notified = || alert.members.iter().filter(|member| !member.is_new());
     let worsened = || notified().filter_map(|member| Some((member, member.raised_level?)));

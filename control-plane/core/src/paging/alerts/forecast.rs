@@ -14,11 +14,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// How far ahead a forecast looks. This exceeds the longest escalation delay and reminder interval.
 pub const FORECAST_HORIZON: TimeDelta = TimeDelta::from_days(8);
-/// Maximum number of reconciliations to simulate when searching for one follow-up.
+/// Maximum number of reconciliations to simulate when searching for the next reminder or escalation
+/// step.
 const MAX_ITERATIONS: usize = 32;
 
-/// The acknowledgement status and upcoming notifications of an incident and any group that it
-/// leads.
+/// The acknowledgement status and upcoming notifications of an incident. For a group's primary
+/// incident, this covers the whole group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Forecast {
     /// Number of open incidents that haven't been acknowledged.
@@ -41,7 +42,7 @@ pub struct FollowUp {
 }
 
 /// Predicts an incident's next escalation and reminder. `snapshot` must include the suppressions
-/// and suppressed periods for the next [`FORECAST_HORIZON_MS`].
+/// and suppressed periods for the next [`FORECAST_HORIZON`].
 pub fn forecast(
     mut snapshot: AlertSnapshot,
     recipients: &RecipientResolver,

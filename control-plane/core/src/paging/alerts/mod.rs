@@ -47,13 +47,13 @@ pub use sent::{AlertKey, AlertLevel, AlertMembership, Outbox, ReconcileRequest};
 pub struct AlertSnapshot {
     /// The incidents, their monitors and SLOs, and the suppressions.
     pub paging: PagingSnapshot,
-    /// The groups that the incidents belong to or lead, keyed by group ID.
+    /// The groups that the incidents belong to or are the primary incident of, keyed by group ID.
     pub groups: BTreeMap<GroupId, StoredGroup>,
     pub sent: Vec<AlertMembership>,
     pub outbox: BTreeMap<AlertKey, Outbox>,
     /// Incidents with a change that hasn't been announced yet.
     pub pending: BTreeSet<IncidentId>,
-    /// Announcements made at or after this time haven't been reconciled yet.
+    /// Incidents announced at or after this time haven't had their alerts created yet.
     pub announced_since: Option<Timestamp>,
     /// Announcement times for incidents that an older version announced, keyed by incident ID.
     pub legacy_announcements: BTreeMap<IncidentId, Timestamp>,
@@ -61,7 +61,7 @@ pub struct AlertSnapshot {
     /// a directly silenced incident.
     pub suppressed_periods: BTreeMap<Uuid, Vec<Range<Timestamp>>>,
     /// When the control plane resumed after downtime, if that was within the last
-    /// [`RESUME_GRACE_PERIOD_MS`].
+    /// [`RESUME_GRACE_PERIOD`].
     pub resumed_at: Option<Timestamp>,
     /// The evidence for each incident's announcement (see
     /// [`PagingChanges::evidence`](super::PagingChanges)).
@@ -87,8 +87,8 @@ pub struct AlertChanges {
     pub new_warnings: BTreeSet<IncidentId>,
     /// Groups whose summary changed or that sent their first alert.
     pub groups: Vec<StoredGroup>,
-    /// When to reconcile again even if nothing changes, keyed by the ID of the incident or its
-    /// group's lead.
+    /// When to reconcile the alerts again even if nothing changes, keyed by incident ID. A group
+    /// uses the ID of its primary incident.
     pub due: BTreeMap<IncidentId, Timestamp>,
 }
 
@@ -277,8 +277,8 @@ impl AlertSnapshot {
         self.groups.get(&incident.group_id?).filter(|group| group.has_member(incident))
     }
 
-    /// Returns the ID of the lead of the incident's group, or the incident's own ID if it has no
-    /// group.
+    /// Returns the ID of the primary incident in this incident's group, or the incident's own ID if
+    /// it has no group.
     fn lead_id(&self, incident: &Incident) -> IncidentId {
         self.group_of(incident).map_or(incident.id, |group| group.lead_incident_id)
     }

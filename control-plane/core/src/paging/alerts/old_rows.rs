@@ -67,8 +67,8 @@ pub(super) fn reconstruct_sent_alerts(
             let announcement =
                 Announcement::new(!incident.paged, incident.finding(), *announced_at);
             incident.announcement = Some(announcement);
-            // Don't store the announcement of a resolved incident without a membership row, because
-            // the legacy flags are then the only record that users were notified.
+            // Leave a resolved incident unmigrated if it belongs to no alert, because its legacy
+            // flags are then the only record that users were notified.
             if incident.resolved_at.is_none() || sent.for_incident(*id).next().is_some() {
                 changes.migrated_announcements.insert(*id, announcement);
             }

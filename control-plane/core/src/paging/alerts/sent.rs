@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Identifies an alert on one channel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AlertKey {
-    /// ID of the lead incident, which identifies the alert in every message.
+    /// ID of the alert's primary incident, which identifies the alert in every message.
     pub lead: IncidentId,
     pub channel_id: ChannelId,
 }
@@ -22,8 +22,8 @@ pub struct AlertMembership {
     pub incident_id: IncidentId,
     pub key: AlertKey,
     pub level: AlertLevel,
-    /// The lead incident's event number for the first message that mentioned this member, or `None`
-    /// if that message is still to be created.
+    /// Event number, on the primary incident's timeline, of the first message that mentioned this
+    /// incident. `None` if that message hasn't been created yet.
     pub event_number: Option<i64>,
     pub is_ended: bool,
 }
@@ -43,8 +43,9 @@ pub struct AlertLevel {
 
 impl AlertLevel {
     pub(super) fn from_incident(incident: &Incident) -> Self {
-        // Use a fixed finding for subjects other than monitors. An offline region is announced
-        // again to reach more channels, which must not notify the original channels twice.
+        // Only a monitor's kind of problem can raise the alert level. An offline region is
+        // announced again to reach more channels, which must not notify the original channels
+        // twice.
         let finding = incident.monitor_id().map_or(Finding::Local, |_| incident.finding());
         let is_full_outage =
             finding == Finding::Down && incident.cause.as_deref() != Some(FAILURE_RATE);

@@ -120,7 +120,8 @@ impl<'a> Reconciler<'a> {
 
 /// Returns the incident that provides the message's subject, labels and runbook.
 ///
-/// This is the most severe failing member. Ties go to the lead, and then to a new member.
+/// This is the alert's most severe open incident. Ties go to the incident that identifies the
+/// alert, and then to a newly added incident.
 fn primary_incident<'a>(alert: &Alert<'a>, is_resolution: bool) -> &'a Incident {
     let rank = |member: &&Member<'a>| {
         let incident = member.incident;

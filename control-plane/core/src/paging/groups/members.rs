@@ -13,8 +13,8 @@ impl Planner<'_> {
     pub(super) fn create_group(&mut self, cause: &Cause, members: &[usize], low_priority: bool) {
         let candidates =
             || members.iter().map(|position| (*position, &self.input.candidates[*position]));
-        // Choose the lead: prefer a member that was already announced, then the first member that
-        // is still failing.
+        // Choose the group's primary incident: prefer an incident that was already announced, then
+        // the first that is still failing.
         let notified = candidates().find(|(_, member)| member.paged);
         let failing = candidates().find(|(position, _)| self.is_unannounced_failure(*position));
         let Some((lead_position, lead)) = notified.or(failing).or_else(|| candidates().next())
@@ -75,7 +75,8 @@ impl Planner<'_> {
         });
     }
 
-    /// Lists a candidate that is suppressed by `parent` in the parent's group.
+    /// Adds an incident to the group of `parent`, the monitor whose outage suppresses the
+    /// incident's notifications.
     ///
     /// Low-priority groups are skipped, because the parent leaves such a group when its failure
     /// reaches the quorum.

@@ -101,7 +101,8 @@ impl<'a> Planner<'a> {
         });
     }
 
-    /// Discards the intents that require a quorum. Low-priority intents remain pending.
+    /// Discards the incident's pending outage notifications. Low-priority notifications remain
+    /// pending.
     fn discard_outage_intents(&mut self, candidate: &Candidate) {
         let outage_intents = candidate.pending.iter().filter(|intent| !intent.is_low_priority);
         self.plan.dismissals.push(DismissedIntents {

@@ -10,8 +10,8 @@ use crate::severity::Severity;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl<'a> Planner<'a> {
-    /// Delays warnings that related warnings may soon follow, and returns the indices of the
-    /// remaining warnings.
+    /// Delays each warning that is likely to be followed by related warnings, and returns the
+    /// indices of the rest.
     pub(super) fn delay_groupable_warnings(&mut self, mut ready: Vec<usize>) -> Vec<usize> {
         if ready.is_empty() {
             return ready;
@@ -50,7 +50,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Announces the candidates indexed by `ready`, grouping those that share a cause.
+    /// Announces the candidates at `due_indices`, grouping those that share a cause.
     fn announce(&mut self, ready: &[usize], severity: Option<Severity>, low_priority: bool) {
         let mut pool = Vec::new();
         for position in ready {
@@ -127,8 +127,8 @@ impl<'a> Planner<'a> {
         groups.next()
     }
 
-    /// Returns `true` if the group consists of a parent monitor as lead and its suppressed
-    /// dependants. A dependant that is still failing after the parent recovers is announced
+    /// Returns `true` if the group consists of one failing monitor and the monitors that depend on
+    /// it. A dependent monitor that is still failing after its parent recovers is announced
     /// separately.
     fn is_led_by_parent(&self, group: &Group) -> bool {
         let mut lead =

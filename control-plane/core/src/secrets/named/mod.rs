@@ -177,10 +177,10 @@ pub(crate) fn unsupported_reference_error(field: &str) -> FieldProblem {
     FieldProblem::new(field, rule)
 }
 
-/// Returns the error for a field that became invalid after substitution.
+/// Returns the error for a field that became invalid after a secret was substituted into it.
 ///
-/// The original message is dropped because it may quote the secret. The bearer token message never
-/// does, so it is kept.
+/// The original validation message is dropped because it may quote the secret. The message for an
+/// invalid bearer token is kept, because it never quotes the token.
 pub(crate) fn invalid_value_error(problem: &FieldProblem) -> FieldProblem {
     let is_token = problem.field.ends_with("auth.bearer");
     let detail = if is_token { format!(", which {}", problem.rule) } else { String::new() };

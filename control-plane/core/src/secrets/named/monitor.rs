@@ -23,8 +23,8 @@ pub fn monitor_references(spec: &MonitorSpec) -> BTreeSet<(String, String)> {
 
 /// Like [`MonitorSpec::check_with`], but for a specification that may contain secret references.
 ///
-/// A reference in an unsupported field is tolerated if `stored` already has a reference in that
-/// field.
+/// A reference in an unsupported field is tolerated if `stored_spec` already has a reference in
+/// that field.
 pub fn validate_monitor(
     spec: &MonitorSpec,
     stored: Option<&MonitorSpec>,

@@ -18,8 +18,8 @@ pub(super) struct ReferenceSite<'a> {
 }
 
 impl ReferenceSite<'_> {
-    /// Returns the part of a URL before the query, where check results only mask long secrets.
-    /// Empty for fields that aren't URLs.
+    /// Returns the URL without its query, or an empty string if the field isn't a URL. Check
+    /// results don't mask short secrets in this part of a URL.
     pub(super) fn url_without_query(&self) -> &str {
         if self.format != FieldFormat::Url {
             return "";
@@ -94,8 +94,8 @@ pub(super) fn visit_reference_sites(
     }
 }
 
-/// Builds the site for a field, where `name` is the field's path within its section. Returns `None`
-/// if check results could reveal the field's value.
+/// Creates the `ReferenceSite` for a field, where `name` is its path relative to its parent, such
+/// as `body` for `http.body`. Returns `None` if check results could reveal the field's value.
 fn reference_site<'a>(
     (field, name): (String, &str),
     format: FieldFormat,

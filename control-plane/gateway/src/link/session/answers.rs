@@ -1,4 +1,5 @@
-//! Stores the results of test runs and traceroutes. If a result can't be stored, its order expires.
+//! Stores the results of test runs and traceroutes. If a result can't be stored, its request times
+//! out.
 
 use super::Session;
 use hyperverge_control_base::telemetry;

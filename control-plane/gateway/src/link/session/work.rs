@@ -1,4 +1,4 @@
-//! Sends assignment sets and orders to the agent.
+//! Sends monitor assignments and on-demand requests to the agent.
 
 use super::{CloseReason, Session};
 use crate::link::frames::WriteError;

@@ -99,8 +99,8 @@ async fn current_policy_reproduces_stored_incidents() {
             let stored_incidents = monitor_incidents(&fleet, monitor).await;
             assert_eq!(report.current, report.proposed);
 
-            // Compare verdicts only once resolved: an outage always reports its worst verdict, but
-            // an open incident doesn't.
+            // Compare verdicts only for resolved incidents, because a backtest always reports the
+            // worst verdict of an outage, while an open incident doesn't.
             let summarise = |incident: &Incident| {
                 let worst_verdict = incident.resolved_at.map(|_| incident.verdict);
                 (incident.opened_at, incident.resolved_at, worst_verdict, incident.cause.clone())

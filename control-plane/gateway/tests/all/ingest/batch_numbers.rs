@@ -25,8 +25,8 @@ async fn resent_batch_is_acknowledged_but_not_stored() {
         assert_eq!((left.unwrap(), right.unwrap()), (first, first));
         assert_eq!(fleet.count(COUNT_CHECKS).await, 3);
 
-        // In a new batch, slots that were already reported are duplicates, and unassigned slots are
-        // rejected.
+        // In a new batch, checks that were already reported count as duplicates, and checks from
+        // before the assignment started are rejected.
         let rows = (-1..4).map(|n| row(monitor, slot + n, Outcome::Ok)).collect();
         assert_eq!(fleet.report(0, rows).await, (1, 3, 1));
         assert_eq!(fleet.count(COUNT_CHECKS).await, 4);

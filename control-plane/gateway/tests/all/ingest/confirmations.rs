@@ -1,5 +1,5 @@
-//! Tests for what triggers a confirmation round, which agents take part, and which results are
-//! accepted.
+//! Tests for confirmation checks, which re-test a target after a failure: what triggers them, which
+//! agents run them, and which results are accepted.
 
 use crate::ingest::fleet::{Fleet, row};
 use bytes::Bytes;
@@ -39,7 +39,7 @@ async fn load_rounds(fleet: &Fleet, monitor: MonitorId) -> Vec<ConfirmationRound
         .rounds
 }
 
-/// Builds the result of confirmation check `index`, started `delay_ms` after the round was
+/// Builds the result of confirmation check `index`, which started `delay_ms` after it was
 /// requested.
 fn confirmation_row(
     confirmation: &ConfirmationRound,
@@ -60,7 +60,7 @@ fn confirmation_row(
 }
 
 /// Reports a success from every region and then one failure from the first region. Returns the
-/// resulting confirmation round.
+/// confirmation request that this triggers.
 async fn trigger_confirmation(fleet: &mut Fleet, monitor: MonitorId) -> ConfirmationRound {
     for agent in 0..fleet.agents.len() {
         fleet.report(agent, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
@@ -102,7 +102,8 @@ async fn skipped_confirmation_is_requested_on_next_failure() {
         let monitor = fleet.add_monitor("shop").await;
         trigger_confirmation(&mut fleet, monitor).await;
 
-        // The first failure was transient, and a real outage starts while its round is still open.
+        // The first failure was transient, and a real outage starts while its confirmation checks
+        // are still pending.
         fleet.report(0, vec![row(monitor, fleet.slot + 2, Outcome::Ok)]).await;
         fleet.report(0, vec![row(monitor, fleet.slot + 3, Outcome::Fail)]).await;
         assert_eq!(fleet.count(COUNT_ROUNDS).await, 1);
@@ -138,7 +139,8 @@ async fn confirmation_results_change_verdict_before_next_slot() {
         assert_eq!((incidents.len(), incidents[0].id), (1, local_incident.id));
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down, "two of three");
 
-        // The round completes when the last region reports, here with both results in one batch.
+        // The confirmation completes when the last region reports, here with both results in one
+        // batch.
         fleet.report(0, vec![fail(2, 1_005)]).await;
         assert!(load_rounds(&fleet, monitor).await[0].settled_at.is_none());
         fleet.report(2, vec![fail(1, 7), fail(2, 1_008)]).await;
@@ -180,8 +182,8 @@ async fn transient_failure_stores_state_only_for_failing_region() {
         assert_eq!(completed.outcome.as_deref(), Some("answered"));
         assert!(completed.orders.iter().all(|order| (order.failures, order.successes) == (0, 1)));
 
-        // A check that ran before the confirmation round only affects history, even if it arrives
-        // later.
+        // A scheduled check that ran before the confirmation checks only affects history, even if
+        // its result arrives later.
         fleet.report(0, vec![row(monitor, fleet.slot + 3, Outcome::Fail)]).await;
         assert_eq!(
             (fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_ROUNDS).await),
@@ -218,7 +220,7 @@ async fn unrequested_confirmations_are_rejected_and_duplicates_count_once() {
         assert_eq!(fleet.report(1, vec![valid.clone()]).await, (1, 0, 0));
         assert_eq!(fleet.report(1, vec![valid.clone()]).await, (0, 1, 0));
 
-        // Simulate a restarted agent repeating the check in a different slot.
+        // Simulate a restarted agent repeating the same confirmation check at a later time.
         let repeated = confirmation_row(
             &ConfirmationRound { id: round_id, ..confirmation },
             monitor,
@@ -324,8 +326,8 @@ async fn confirmation_ends_on_expiry_or_monitor_disable() {
         tasks::confirmations::run_once(&fleet.shared).await.unwrap();
         assert_eq!(load_rounds(&fleet, other).await[0].outcome.as_deref(), Some("expired"));
 
-        // Once the round is old and the failure streak has ended, a new failure starts another
-        // round.
+        // Once the last confirmation is old and a check has succeeded, a new failure triggers
+        // another confirmation.
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 3600000").await;
         let slot = fleet.slot;
         fleet.report(0, vec![row(other, slot + 2, Outcome::Ok)]).await;
@@ -390,7 +392,8 @@ async fn concurrent_replicas_share_confirmation_caps() {
             for agent in 0..4 {
                 let (replica, ingest_future) = ingest_task(fleet.shared.clone(), stop.clone());
                 tokio::spawn(ingest_future);
-                // Each replica ingests different monitors, so that only the caps are shared.
+                // Each replica ingests different monitors, so that the replicas contend only for
+                // the confirmation limits.
                 let replica_monitors = &monitors[2 * agent..2 * agent + 2];
                 let slot = fleet.slot + round;
                 let rows =

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 const COUNT_REGION_STATES: &str = "SELECT COUNT(*) AS n FROM region_states";
 
-/// Reports `outcomes` for the next slots from every agent.
+/// Makes every agent report `outcomes` for its next scheduled checks.
 async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, outcomes: &[Outcome]) {
     let slot = fleet.slot;
     for agent in 0..fleet.agents.len() {
@@ -260,7 +260,8 @@ async fn watermark_from_outdated_set_does_not_imply_success() {
             .await
             .unwrap();
 
-        // Re-signing the set with identical content doesn't change the agent's assignments.
+        // Issuing a new version with identical content doesn't count as a change to the agent's
+        // assignments.
         let renewed = StoredSet { version: 9_000, ..set };
         assignments::replace_set(
             &mut tx,

@@ -27,7 +27,7 @@ async fn get_json(app: &TestApp, token: &str, path: &str) -> Value {
     app.get(&format!("/api/v1/{path}"), token).await.assert_status(200).json()
 }
 
-/// Reports `outcome` for the next `slots` slots from each agent in turn.
+/// Makes each agent in turn report `outcome` for its next `check_count` checks.
 async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, slots: i64, outcome: Outcome) {
     let from = fleet.slot;
     for agent in 0..fleet.agents.len() {
@@ -133,7 +133,8 @@ async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
     .await;
 }
 
-/// Rebuilding the state at the time of any stored decision must produce the same vote.
+/// Replaying results up to the time of a stored incident event must reproduce that event's quorum
+/// evaluation.
 #[tokio::test]
 async fn rebuilt_evaluation_matches_stored_decision() {
     on_both_databases(async |store| {
@@ -184,8 +185,8 @@ async fn explanations_include_confirmation_rounds() {
         fleet.report(0, vec![row(monitor, slot, Outcome::Fail)]).await;
         wait_for_clock_tick(&fleet).await;
 
-        // Backdate the round to before the second region's failure, so that it can't confirm that
-        // failure.
+        // Backdate the confirmation request to before the second region's failure, so that it can't
+        // confirm that failure.
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 50000").await;
         fleet.report(1, vec![row(monitor, slot + 60, Outcome::Fail)]).await;
 

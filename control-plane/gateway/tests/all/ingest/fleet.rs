@@ -35,8 +35,8 @@ pub(crate) struct Fleet {
     pub(crate) organisation: OrganisationId,
     pub(crate) agents: Vec<TestAgent>,
     pub(crate) ingest: IngestHandle,
-    /// The slot that tests report from, in seconds since the Unix epoch. It is in the past, so it
-    /// is already due for every monitor.
+    /// The scheduled time of the first check that tests report, in seconds since the Unix epoch. It
+    /// is in the past, so it is already due for every monitor.
     pub(crate) slot: i64,
     stop: CancellationToken,
 }
@@ -112,8 +112,7 @@ impl Fleet {
         self.agents.push(TestAgent { key, source, last_batch_number: 0 });
     }
 
-    /// Creates a monitor that runs every second in all regions, starting at the fleet's current
-    /// slot.
+    /// Creates a monitor that runs every second in all regions, starting at `self.slot`.
     pub(crate) async fn add_monitor(&self, name: &str) -> MonitorId {
         self.add_monitor_with_target(name, "https://example.com/").await
     }
@@ -161,7 +160,7 @@ impl Fleet {
         id
     }
 
-    /// Builds the next batch for the agent's live lane, without sending it.
+    /// Builds the agent's next batch of live results, without sending it.
     pub(crate) fn next_batch(&mut self, agent: usize, rows: Vec<ResultRow>) -> ResultBatch {
         let complete_through = rows.iter().map(|row| row.slot).max().map(|slot| slot * 1_000);
         let agent = &mut self.agents[agent];

@@ -19,7 +19,8 @@ async fn report_next_slot(fleet: &mut Fleet, monitors: &[MonitorId], outcome: Ou
     fleet.slot += 1;
 }
 
-/// Evaluates and returns the monitors that are due, allowing agents to lag by up to `lag_ms`.
+/// Evaluates and returns the monitors that are due, allowing agents to be behind by up to
+/// `max_lag`.
 async fn sweep(fleet: &Fleet, lag: TimeDelta) -> Vec<MonitorId> {
     let mut tx = fleet.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();

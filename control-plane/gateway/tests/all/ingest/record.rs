@@ -21,8 +21,8 @@ use rand::{RngExt, SeedableRng};
 use std::ops::Range;
 use uuid::Uuid;
 
-/// Reports one agent's checks for `seconds`, relative to the fleet's slot. Checks within `outage`
-/// fail.
+/// Reports one check per second from one agent, with `seconds` measured from the start of the test.
+/// Checks within `outage` fail.
 pub(super) async fn report(
     fleet: &mut Fleet,
     (agent, monitor): (usize, MonitorId),
@@ -306,8 +306,8 @@ async fn backlog_corrects_recovery_time_of_regional_failure() {
             report(&mut fleet, (0, monitor), seconds, &failure).await;
         }
 
-        // Backdate the recovery, because the live verdict resolves at the current time, which is
-        // after the fleet's last check.
+        // Backdate the recovery, because the incident was resolved at the current time, which is
+        // later than the last simulated check.
         fleet.execute("UPDATE incidents SET recovered_at = started_at + 75000").await;
         recalculate_history(&fleet).await;
         let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
@@ -395,8 +395,8 @@ async fn history_is_independent_of_arrival_order_and_compaction() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         for seed in 0..4 {
-            // Clear earlier invalidations, because a recalculation round is time-limited and may
-            // not reach a second monitor.
+            // Clear earlier invalidations, because each run of the recalculation task is
+            // time-limited and may not reach a second monitor.
             fleet.execute("DELETE FROM outdated_records").await;
             let mut rng = StdRng::seed_from_u64(seed);
             let monitor = fleet.add_monitor(&format!("shop-{seed}")).await;

@@ -49,7 +49,7 @@ async fn traces_are_shared_per_address_and_skip_old_agents() {
         assert!(orders.iter().all(|order| order.agent_id != agents[2]));
 
         let path = NetworkPath::not_traced("no");
-        // One agent responds to both orders, but only the first order belongs to it.
+        // One agent responds to both traceroute requests, although only the first was sent to it.
         for order in &orders {
             let agent = &orders[0].agent_id;
             traces::record_result(

@@ -1,4 +1,4 @@
-//! Tests for replays and backtests of periods in which agents were distrusted.
+//! Tests for replays and backtests of periods in which faulty agents' failure reports were ignored.
 
 use crate::ingest::backtest::wait_for_clock_tick;
 use crate::ingest::fleet::{Fleet, row};
@@ -17,8 +17,8 @@ use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both_databases;
 
-/// Number of monitors per agent in the faulty region. An agent regains trust even if one monitor in
-/// four is still failing.
+/// Number of monitors per agent in the faulty region. An agent is considered reliable again even if
+/// one monitor in four is still failing.
 const MONITORS_PER_AGENT: usize = 4;
 
 /// A fixture with one region whose two agents fail together, and two healthy single-agent regions.
@@ -79,8 +79,8 @@ impl FaultyRegionFixture {
         tx.commit().await.unwrap();
     }
 
-    /// Reports `slots` slots from every agent. The faulty agents report failures for the `failing`
-    /// monitors.
+    /// Reports `check_count` checks from every agent. The faulty agents report failures for
+    /// `failing_monitors`.
     async fn report(&mut self, slots: i64, failing: &[MonitorId]) {
         let from = self.fleet.slot;
         for agent in 0..self.fleet.agents.len() {
@@ -129,7 +129,8 @@ impl FaultyRegionFixture {
         wait_for_clock_tick(&self.fleet).await;
     }
 
-    /// Backdates the loss of trust, so that the agents can be trusted again.
+    /// Backdates the time at which agents were flagged as unreliable, so that the flag can be
+    /// cleared.
     async fn expire_distrust(&self) {
         let sql = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
         self.fleet.execute(sql).await;

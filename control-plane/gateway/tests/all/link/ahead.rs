@@ -107,8 +107,8 @@ async fn implausibly_high_batch_number_is_rejected() {
     assert_eq!(next_numbers(&welcome), [1, 1]);
 }
 
-/// Progress reported under an unknown assignment set doesn't apply to the monitors in this
-/// database.
+/// Upload progress reported for assignments that this database never issued says nothing about its
+/// monitors.
 #[tokio::test]
 async fn unknown_set_version_triggers_new_set() {
     on_both_databases(async |store| {

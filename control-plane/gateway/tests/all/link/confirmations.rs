@@ -1,4 +1,4 @@
-//! Tests that confirmation orders reach the right agents, whichever replica signed them.
+//! Tests that confirmation check requests reach the right agents, whichever replica signed them.
 
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{TestGateway, eventually};
@@ -11,7 +11,7 @@ use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{BurstOrder, control_frame::Body};
 use prost::Message;
 
-/// Creates and signs a confirmation round for `agents`, each in a separate region.
+/// Creates and signs a confirmation check request for `agents`, each in a separate region.
 async fn request_confirmation(gateway: &TestGateway, agents: &[&FakeAgent]) -> ConfirmationId {
     let mut tx = gateway.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
@@ -63,7 +63,7 @@ async fn each_session_receives_own_orders_once() {
         "signed by the other replica"
     );
 
-    // The next frame must be the second order, not a repeat of the first.
+    // The next frame must be the second request, not a repeat of the first.
     let second = request_confirmation(&gateway, &[&local_agent]).await;
     assert_eq!(verify_order(&gateway, &local_agent, local_link.receive().await), second);
 

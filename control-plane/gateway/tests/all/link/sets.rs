@@ -96,7 +96,8 @@ async fn revocation_closes_session_blocked_on_write() {
     let metrics = &gateway.shared.metrics;
     gateway.shared.wake.gateway.notify_one();
 
-    // The set exceeds the flow control window, so the gateway blocks partway through sending it.
+    // The assignments exceed the flow control window, so the gateway blocks partway through sending
+    // them.
     eventually("bytes are on the way", async || link.connection.stats().udp_rx.bytes > 128 * 1024)
         .await;
     assert_eq!(metrics.link_sets_sent_total.get(), 0);

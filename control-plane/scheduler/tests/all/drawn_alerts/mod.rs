@@ -12,7 +12,8 @@ use rand::rngs::StdRng;
 use world::World;
 
 const DEFAULT_CASES: u64 = 4;
-/// Number of times that each case waits for alerts to settle and verifies them.
+/// Number of times that each test case lets pending notifications finish and then verifies the
+/// alerts.
 const CHECKPOINTS: usize = 3;
 const CHANGES_PER_CHECKPOINT: usize = 12;
 

@@ -43,7 +43,7 @@ impl Alerts {
     }
 }
 
-/// Returns `true` if the notice's monitor names and counts match the monitors that are `down`.
+/// Returns `true` if the notification's monitor names and counts match `down_monitors`.
 pub(super) fn is_accurate(notice: &Notice, down: &BTreeSet<String>) -> bool {
     let is_resolution = notice.kind == NoticeKind::Resolved;
     let Some(group) = &notice.group else {
@@ -57,7 +57,7 @@ pub(super) fn is_accurate(notice: &Notice, down: &BTreeSet<String>) -> bool {
     let failing: Vec<_> =
         group.details.iter().filter(|member| member.resolved_at.is_none()).collect();
     let is_count_valid = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
-        // Monitors that a parent suppresses are listed, but not counted.
+        // Monitors whose alerts are suppressed by a failing dependency are listed, but not counted.
         Some(count) if !is_resolution => (1..=failing.len()).contains(&count),
         _ => true,
     };

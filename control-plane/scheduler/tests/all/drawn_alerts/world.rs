@@ -249,7 +249,7 @@ impl World {
         tx.commit().await.unwrap();
     }
 
-    /// Restores all channels, waits for notifications to settle, and checks the alerts against the
+    /// Restores all channels, lets pending notifications finish, and checks the alerts against the
     /// model.
     pub(super) async fn settle_and_verify(&mut self) {
         for channel in self.failing_channels.clone() {

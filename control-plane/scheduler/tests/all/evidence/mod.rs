@@ -1,4 +1,4 @@
-//! Tests that a failing subject is never shown as healthy just because its data stops arriving,
+//! Tests that an ongoing failure is never shown as recovered just because its data stops arriving,
 //! whatever the reason.
 
 mod data_loss;

@@ -1,4 +1,4 @@
-//! Queries every view that shows a subject's health.
+//! Queries every view that shows whether a monitor is healthy.
 
 use super::data_loss::DataLoss;
 use super::subjects::Subject;
@@ -18,7 +18,7 @@ pub(super) async fn publish(env: &LatencyFixture, monitor: &str) {
     env.request("POST objectives", objective, 201).await;
 }
 
-/// Returns the views that show the subject as healthy from the current time onwards.
+/// Returns the views that show the failure under test as healthy from the current time onwards.
 pub(super) async fn showing_healthy(
     env: &mut LatencyFixture,
     subject: Subject,

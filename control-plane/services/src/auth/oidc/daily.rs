@@ -1,8 +1,8 @@
 //! Revalidates each SSO user with the provider once a day, because users who have left never sign
 //! in again.
 //!
-//! Only a response about the user changes their access. After any other error, the check is retried
-//! an hour later.
+//! A user's access changes only if the provider gives a definite response about that user. After
+//! any other error, the check is retried an hour later.
 
 use super::provider::Provider;
 use super::standing::{apply_decision, set_refresh_token, suspend_user};

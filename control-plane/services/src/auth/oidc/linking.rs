@@ -39,8 +39,8 @@ pub(super) async fn link_identity(
     ))
 }
 
-/// Links the user to a subject supplied by an admin or operator. Returns a notification email
-/// unless the link already existed.
+/// Links the user to an OIDC subject (`sub` claim) supplied by an admin or operator. Returns a
+/// notification email unless the link already existed.
 pub async fn link_subject(
     tx: &mut Tx,
     settings: &OidcSettings,

@@ -47,8 +47,8 @@ type Delays = HashMap<(String, Network), Backoff>;
 
 #[derive(Debug)]
 struct ThrottleState {
-    /// Backoff state for known addresses. Kept separate from `delays`, so that a flood of attempts
-    /// from new addresses can't evict these entries.
+    /// Backoff state for addresses that an account has signed in from before. Kept separate from
+    /// `delays`, so that a flood of attempts from new addresses can't evict these entries.
     known_delays: Delays,
     delays: Delays,
     networks: TokenBuckets<Network>,

@@ -51,7 +51,8 @@ pub async fn send_confirmation_request(
     Err(SubscribeError::Delivery(to_single_line(&reason, MAX_DELIVERY_ERROR_CHARS)))
 }
 
-/// Takes one email from the bulk email budget. Returns `false` if the budget is exhausted.
+/// Counts one email against the rate limit for bulk email. Returns `false` if the limit has been
+/// reached.
 async fn try_spend_email_budget(shared: &Shared) -> Result<bool, StoreError> {
     let budget = shared.settings().mail.bulk_budget();
     let mut tx = shared.store.begin().await?;

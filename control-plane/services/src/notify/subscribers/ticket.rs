@@ -50,7 +50,7 @@ impl UnsubscribeTicket {
 }
 
 fn encrypt_ticket<T: Serialize>(keys: &Keys, context: &[u8], ticket: &T) -> String {
-    // Serialisation can't fail, because tickets contain no maps.
+    // Serialising the token's payload to JSON can't fail, because it contains no maps.
     let plaintext = serde_json::to_vec(ticket).unwrap_or_default();
     URL_SAFE_NO_PAD.encode(keys.encrypt_deterministic(context, &plaintext))
 }

@@ -183,8 +183,8 @@ fn assert_links_and_credentials(provider: &Provider, request: &ReceivedRequest) 
     assert_eq!(message["topic"], topic);
 }
 
-/// Checks the messages that follow the opening. `edits` contains the requests that edit the
-/// original message.
+/// Checks the messages sent after an incident's first alert. `edits` contains the requests that
+/// edit the original message.
 fn assert_follow_up_messages(
     provider: &Provider,
     incident: IncidentId,
@@ -236,7 +236,8 @@ async fn each_provider_receives_its_own_payload_format() {
             // is persisted.
             let notifier = fixture.spawn_notifier(TEST_TIMINGS);
             let mut notice = notice(incident, number, kind);
-            // Resolving an incident without a recovery must also close the alert.
+            // An incident that ends without a recovery, for example because its monitor was
+            // deleted, must also close the PagerDuty alert.
             if kind == NoticeKind::Resolved && provider.kind == ChannelKind::Pagerduty {
                 notice.end = Some(
                     StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Deleted))

@@ -91,8 +91,8 @@ async fn all_channels_receive_events_once_and_in_order() {
     let by_id = ids.iter().enumerate().map(|(number, id)| (id.to_string(), number)).collect();
     let start = clock::monotonic();
     for (batch_index, batch) in ids.chunks(500).enumerate() {
-        // Wait for each event to be delivered, so that the opening and resolution aren't merged
-        // into one message.
+        // Wait for each event to be delivered, so that an incident's alert and its recovery
+        // notification aren't merged into one message.
         for event in 0..KINDS.len() {
             let notice = |(index, id): (usize, &IncidentId)| {
                 marked_notice(*id, batch_index * 500 + index, event)

@@ -65,8 +65,8 @@ pub(super) async fn check(testbed: &Testbed) -> Result<()> {
     set_failing_target(testbed, ACKNOWLEDGED_MONITOR.0).await?;
     set_failing_target(testbed, ESCALATING_MONITOR.0).await?;
     tokio::try_join!(check_group_resolves(testbed), check_escalation_completes(testbed))?;
-    // If the acknowledgement had been lost, this incident would have reached its last step before
-    // the other escalation did.
+    // The acknowledged incident is older than the one that just finished escalating, so it would
+    // also have escalated by now if its acknowledgement had been lost.
     let incident = single_incident(testbed, ACKNOWLEDGED_MONITOR.0).await?;
     ensure!(incident.state == "acknowledged", "the acknowledgement is lost: {incident:?}");
     wait_for_deliveries(testbed, &incident.id.to_string(), LAST_STEP_CHANNEL, &[]).await
@@ -97,8 +97,8 @@ async fn check_group_resolves(testbed: &Testbed) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the last step runs, no step is repeated, and every step's channel receives the
-/// resolution.
+/// Checks that the last escalation step runs, no step is repeated, and every step's channel
+/// receives the recovery notification.
 async fn check_escalation_completes(testbed: &Testbed) -> Result<()> {
     let incident = single_incident(testbed, ESCALATING_MONITOR.0).await?.id.to_string();
     wait_for_deliveries(testbed, &incident, LAST_STEP_CHANNEL, &["opened"]).await?;
@@ -127,8 +127,8 @@ async fn create_failing_monitor(
     Ok(testbed.wait_for_incident(&monitor, "it is down", TIMEOUT, is_down).await?.id.to_string())
 }
 
-/// Waits until the group for [`GROUPED_MONITORS`] is in `state`, and returns its lead incident's
-/// ID.
+/// Waits until the incident group for [`GROUPED_MONITORS`] is in `state`, and returns the ID of its
+/// primary incident.
 async fn wait_for_group(testbed: &Testbed, state: &str) -> Result<String> {
     poll_until(&format!("the group is {state}"), TIMEOUT, async || {
         let groups = list_items(testbed, &format!("groups?state={state}")).await?;

@@ -1,4 +1,5 @@
-//! Creates the data that is new in format 3, and checks that it still works after an upgrade.
+//! Creates the data introduced in storage format 3, and checks that it still works after an
+//! upgrade.
 
 mod incidents;
 mod reports;

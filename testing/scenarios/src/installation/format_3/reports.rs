@@ -1,4 +1,4 @@
-//! Fixtures for two SLOs, one correction of each kind and a report schedule.
+//! Fixtures for two SLOs, a manual uptime correction of each kind, and a report schedule.
 
 use crate::installation::RECOVERED_MONITOR;
 use crate::installation::api::{TIMEOUT, list_items};

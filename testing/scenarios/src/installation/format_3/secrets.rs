@@ -9,7 +9,7 @@ use std::net::IpAddr;
 
 const MONITOR: &str = "orders";
 const CHANNEL: &str = "tickets";
-/// Both tokens contain the text that the upgrade test searches for in the control plane's files.
+/// Both tokens contain `a-token`, which the upgrade test searches for in the control plane's files.
 const MONITOR_TOKEN: &str = "a-token-of-the-orders";
 const CHANNEL_TOKEN: &str = "a-token-of-the-tickets";
 

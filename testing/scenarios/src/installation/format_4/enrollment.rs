@@ -70,7 +70,8 @@ impl RecordedToken {
         }
     }
 
-    /// Checks that the token is gone from the database and the audit log, but its entry is not.
+    /// Checks that the token's secret was removed from the database and the audit log, while its
+    /// audit entry was kept.
     pub(super) async fn check_scrubbed(&self, testbed: &Testbed) -> Result<()> {
         poll_until("the enrolment token is removed from the database", TIMEOUT, async || {
             let locations = self.find_in_database(testbed).await?;

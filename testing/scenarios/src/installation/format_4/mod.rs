@@ -1,4 +1,5 @@
-//! Creates the data that is new in format 4, and checks that it still works after an upgrade.
+//! Creates the data introduced in storage format 4, and checks that it still works after an
+//! upgrade.
 
 mod enrollment;
 mod incidents;
@@ -10,7 +11,8 @@ pub use enrollment::RecordedToken;
 use crate::Testbed;
 use anyhow::Result;
 
-/// Adds format 4 data to the installation created by [`super::furnish()`].
+/// Adds the data introduced in storage format 4 to the installation created by
+/// [`super::populate()`].
 ///
 /// Restarts the control plane and one agent. Returns an enrolment token that version 0.4.0 leaks
 /// into its audit log.
