@@ -3,14 +3,14 @@
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::channels;
 use hyperverge_control_store::{Store, params};
 use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 
 /// Marks the `hook` channel as having failed for the given time, or as healthy with `None`.
-async fn set_failing_for(env: &MultiRegionFixture, duration: Option<Timestamp>) {
+async fn set_failing_for(env: &MultiRegionFixture, duration: Option<TimeDelta>) {
     const SQL: &str = "UPDATE channels SET failing_since = $1 WHERE name = 'hook'";
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
@@ -35,10 +35,10 @@ async fn check_failure_and_recovery(store: Store) {
     env.create_channel("other", false).await;
     let holder = clock::new_id();
 
-    set_failing_for(&env, Some(Timestamp::from_millis(60_000))).await;
+    set_failing_for(&env, Some(TimeDelta::from_millis(60_000))).await;
     assert_eq!(run_and_collect(&mut env, holder).await, [], "receivers restart");
 
-    set_failing_for(&env, Some(Timestamp::from_millis(400_000))).await;
+    set_failing_for(&env, Some(TimeDelta::from_millis(400_000))).await;
     let opened = ("other".to_owned(), NoticeKind::Opened);
     assert_eq!(run_and_collect(&mut env, holder).await, std::slice::from_ref(&opened));
     let notice = env.outbox().await.remove(0).1;

@@ -161,7 +161,7 @@ async fn superseded_session_does_not_consume_batch_number() {
             rejection_code(&fleet.send(0, &fleet.sign(0, &old_batch)).await),
             RefusalCode::Busy
         );
-        fleet.agents[0].source.session_id = Some(AgentSessionId::max());
+        fleet.agents[0].source.session_id = Some(AgentSessionId::from_uuid(fleet.organisation.as_uuid()));
         let new_batch =
             ResultBatch { rows: vec![row(monitor, slot + 1, Outcome::Ok)], ..old_batch };
         assert_eq!(fleet.send(0, &fleet.sign(0, &new_batch)).await.unwrap().stored, 1);
