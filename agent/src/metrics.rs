@@ -103,7 +103,7 @@ fn counter(registry: &Registry, name: &str, help: &str) -> IntCounter {
 fn counter_vec(
     registry: &Registry,
     name: &str,
-    (label, values): (&str, &[&str]),
+    label: &str, values: &[&str],
     help: &str,
 ) -> IntCounterVec {
     let metric = register(registry, IntCounterVec::new(Opts::new(name, help), &[label]));
@@ -118,7 +118,7 @@ fn gauge(registry: &Registry, name: &str, help: &str) -> IntGauge {
 fn gauge_vec(
     registry: &Registry,
     name: &str,
-    (label, values): (&str, &[&str]),
+    label: &str, values: &[&str],
     help: &str,
 ) -> IntGaugeVec {
     let metric = register(registry, IntGaugeVec::new(Opts::new(name, help), &[label]));
@@ -163,7 +163,7 @@ impl Metrics {
             missed_slots_total: counter_vec(
                 r,
                 "agent_missed_slots_total",
-                ("reason", &label_values(MissedReason::VARIANTS, MissedReason::as_str)),
+                "reason", &label_values(MissedReason::VARIANTS, MissedReason::as_str),
                 "Slots without a result.",
             ),
             missed_slots_dropped_total: counter(
@@ -185,7 +185,7 @@ impl Metrics {
             confirmation_orders_total: counter_vec(
                 r,
                 "agent_burst_orders_total",
-                ("result", &confirmation_results),
+                "result", &confirmation_results,
                 "Requests for confirmation checks, by result.",
             ),
             link_up: gauge(r, "agent_link_up", "1 while a session is established."),
@@ -224,7 +224,7 @@ impl CheckMetrics {
     fn new(registry: &Registry) -> Self {
         let help = "Checks that ended, by outcome.";
         let executed =
-            counter_vec(registry, "monitor_checks_executed_total", ("outcome", &OUTCOMES), help);
+            counter_vec(registry, "monitor_checks_executed_total", "outcome", &OUTCOMES, help);
         let help = "Phases of checks.";
         let phases = duration_histogram_vec(registry, "probe_http_duration_seconds", "phase", help);
         Self {
@@ -242,13 +242,13 @@ impl SpoolMetrics {
             batches_sealed_total: counter_vec(
                 registry,
                 "agent_batches_sealed_total",
-                ("lane", &lanes),
+                "lane", &lanes,
                 "Batches made durable.",
             ),
             batches_acknowledged_total: counter_vec(
                 registry,
                 "agent_batches_acknowledged_total",
-                ("lane", &lanes),
+                "lane", &lanes,
                 "Batches stored.",
             ),
             results_rejected_total: counter(
@@ -259,14 +259,14 @@ impl SpoolMetrics {
             results_dropped_total: counter_vec(
                 registry,
                 "agent_results_folded_total",
-                ("kind", &[DROPPED_SUCCESS, DROPPED_FAILURE, DROPPED_BUFFER_FULL]),
+                "kind", &[DROPPED_SUCCESS, DROPPED_FAILURE, DROPPED_BUFFER_FULL],
                 "Results replaced by counts to stay within the spool's limits.",
             ),
             bytes: gauge(registry, "agent_spool_bytes", "Bytes of the spool's segment files."),
             batches: gauge_vec(
                 registry,
                 "agent_spool_batches",
-                ("lane", &lanes),
+                "lane", &lanes,
                 "Batches that wait, by lane.",
             ),
             corrupt_records_total: counter(

@@ -94,7 +94,7 @@ impl LinkTask {
                 let stall = conn.stall();
                 self.update_route_search(
                     &mut search,
-                    (&conn.route, conn.transport.peer_addr()),
+                    &conn.route, conn.transport.peer_addr(),
                     stall,
                 );
             }

@@ -46,7 +46,7 @@ impl LinkTask {
     pub(super) fn update_route_search(
         &mut self,
         search: &mut Option<RouteSearch>,
-        (route, peer): (&Route, Option<SocketAddr>),
+        route: &Route, peer: Option<SocketAddr>,
         stall: Option<Stall>,
     ) {
         search.take_if(|search| search.stall != stall);

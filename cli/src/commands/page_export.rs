@@ -40,7 +40,7 @@ pub(super) async fn export(options: ExportOptions) -> Result<()> {
     let client = client()?;
     std::fs::create_dir_all(&folder).with_context(|| format!("making {}", folder.display()))?;
     loop {
-        match export_once(&client, (&name, password.as_deref()), &folder).await {
+        match export_once(&client, &name, password.as_deref(), &folder).await {
             Ok(()) if !watch => {
                 print::line(&format!("{name}: written into {}", folder.display()));
                 return Ok(());
@@ -56,7 +56,7 @@ pub(super) async fn export(options: ExportOptions) -> Result<()> {
 
 async fn export_once(
     client: &Client,
-    (name, password): (&str, Option<&str>),
+    name: &str, password: Option<&str>,
     dir: &Path,
 ) -> Result<()> {
     let mut files = vec![

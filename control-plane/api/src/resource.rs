@@ -164,7 +164,7 @@ pub(super) async fn create<V: CrudResource>(
 
 /// Applies a resource from a configuration file, updating `existing_row` or creating a new row.
 pub(super) async fn upsert<V: CrudResource>(
-    (tx, caller): (&mut Tx, Caller),
+    tx: &mut Tx, caller: Caller,
     name: String,
     existing: Option<V::Row>,
     parsers: (

@@ -25,7 +25,7 @@ pub struct UnsetVariable {
 pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<UnsetVariable>> {
     let mut unset = Vec::new();
     let mut failure = None;
-    visit_strings(resource, ("", ""), &mut |text, field, pointer| {
+    visit_strings(resource, "", "", &mut |text, field, pointer| {
         let mut missing = Vec::new();
         match expand_string(text, environment, &mut missing) {
             Ok(result) => *text = result,
@@ -69,12 +69,12 @@ fn scheme_prefix(kind: &str) -> &'static str {
 
 /// Escapes `${` so that `apply` doesn't treat literal text as a variable.
 pub fn escape(resource: &mut Value) {
-    visit_strings(resource, ("", ""), &mut |text, _, _| *text = text.replace("${", "$${"));
+    visit_strings(resource, "", "", &mut |text, _, _| *text = text.replace("${", "$${"));
 }
 
 fn visit_strings(
     value: &mut Value,
-    (field, pointer): (&str, &str),
+    field: &str, pointer: &str,
     visit: &mut dyn FnMut(&mut String, &str, &str),
 ) {
     match value {
@@ -82,7 +82,7 @@ fn visit_strings(
         Value::Array(items) => {
             for (index, item) in items.iter_mut().enumerate() {
                 let location = (format!("{field}[{index}]"), format!("{pointer}/{index}"));
-                visit_strings(item, (&location.0, &location.1), visit);
+                visit_strings(item, &location.0, &location.1, visit);
             }
         }
         Value::Object(fields) => {
@@ -90,7 +90,7 @@ fn visit_strings(
             for (name, value) in fields {
                 let segment = name.replace('~', "~0").replace('/', "~1");
                 let location = (format!("{field}{dot}{name}"), format!("{pointer}/{segment}"));
-                visit_strings(value, (&location.0, &location.1), visit);
+                visit_strings(value, &location.0, &location.1, visit);
             }
         }
         _ => {}

@@ -55,7 +55,7 @@ async fn update_organisation(
         };
         if all_objectives.iter().all(|objective| objective.id != id) {
             let name = &open.subject_name;
-            update_incident(&mut tx, organisation, (id, name), None, |current| {
+            update_incident(&mut tx, organisation, id, name, None, |current| {
                 incident::deleted_condition(name, current)
             })
             .await?;
@@ -87,7 +87,7 @@ async fn update_organisation(
                     shared,
                     organisation,
                     &objective.spec,
-                    (&known_monitors, &recipients),
+                    &known_monitors, &recipients,
                     &range,
                 )
                 .await?,
@@ -100,11 +100,11 @@ async fn update_organisation(
             let budget =
                 Budget::from_timeline(&history.corrected, spec.target, &spec.range(now), now);
             let condition = |open: Option<&OpenIncident>| {
-                incident::condition((spec, &budget), (history, exempt_channels), open, now)
+                incident::condition(spec, &budget, history, exempt_channels, open, now)
             };
             let mut state = build_state(spec, history, &budget, now);
             state.incident =
-                update_incident(&mut tx, organisation, (*id, &spec.name), Some(&state), condition)
+                update_incident(&mut tx, organisation, *id, &spec.name, Some(&state), condition)
                     .await?
                     .map(IncidentId::as_uuid);
             objectives::save_state(&mut tx, organisation, objective, &state).await?;
@@ -120,13 +120,13 @@ async fn load_history_and_exemptions(
     shared: &Shared,
     organisation: OrganisationId,
     spec: &ObjectiveSpec,
-    (known_monitors, recipients): (&[KnownMonitor], &RecipientResolver),
+    known_monitors: &[KnownMonitor], recipients: &RecipientResolver,
     range: &Range<Timestamp>,
 ) -> Result<(ObjectiveHistory, BTreeSet<ChannelId>), StoreError> {
     let members = spec.selection().select(known_monitors, range);
     let mut audience = Audience::new(spec, recipients);
     let full_history =
-        load_history(&shared.store, organisation, (spec, &members), range, Some(&mut audience))
+        load_history(&shared.store, organisation, spec, &members, range, Some(&mut audience))
             .await?;
 
     let mut exempt_channels = BTreeSet::new();
@@ -140,7 +140,7 @@ async fn load_history_and_exemptions(
         let channel_history = load_history(
             &shared.store,
             organisation,
-            (spec, &members),
+            spec, &members,
             &recent_range,
             Some(&mut channel_audience),
         )
@@ -198,7 +198,7 @@ fn build_state(
 async fn update_incident(
     tx: &mut Tx,
     organisation: OrganisationId,
-    (id, name): (ObjectiveId, &str),
+    id: ObjectiveId, name: &str,
     state: Option<&ObjectiveState>,
     condition: impl FnOnce(Option<&OpenIncident>) -> Condition,
 ) -> Result<Option<IncidentId>, StoreError> {

@@ -163,7 +163,7 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
         let subject = Subject { kind, name: id.clone(), id };
         let times = (shared.settings().secrets.refresh(), now);
         let condition =
-            |open: Option<&_>| condition((manager, refreshed_at), &stale_secrets, open, times);
+            |open: Option<&_>| condition(manager, refreshed_at, &stale_secrets, open, times);
         incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now)
             .await?;
     }

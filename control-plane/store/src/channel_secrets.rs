@@ -26,14 +26,14 @@ pub fn encrypt_config(
     channel_id: ChannelId,
     config: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
-    encrypt_resolved_config(keys, (organisation_id, channel_id), config, config)
+    encrypt_resolved_config(keys, organisation_id, channel_id, config, config)
 }
 
 /// Like [`encrypt_config`], but also encrypts `resolved_config`, the configuration with its named
 /// secrets substituted.
 pub fn encrypt_resolved_config(
     keys: &Keys,
-    (organisation_id, channel_id): (OrganisationId, ChannelId),
+    organisation_id: OrganisationId, channel_id: ChannelId,
     config: &ChannelConfig,
     resolved: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {

@@ -73,7 +73,7 @@ pub async fn load_totals(
 /// checks that succeeded or failed.
 pub async fn count_checks(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (OrganisationId, MonitorId),
+    organisation_id: OrganisationId, monitor_id: MonitorId,
     range: &Range<Timestamp>,
     now: Timestamp,
 ) -> Result<(u64, u64), StoreError> {

@@ -116,7 +116,7 @@ pub async fn list_names(
             after = row.get("name")?;
             let id = row.get("id")?;
             let (verdict, _) =
-                lagging.display_verdict(id, (row.parse("verdict")?, Timestamp::UNIX_EPOCH));
+                lagging.display_verdict(id, row.parse("verdict")?, Timestamp::UNIX_EPOCH);
             let state_matches = !depends_on_lag || verdict.as_str() == state;
             if matches.len() < limit
                 && state_matches

@@ -132,7 +132,7 @@ pub async fn insert_all(
     let mut revisions = Vec::new();
     for &(id, spec) in monitors {
         let EncodedSpec { redacted, encrypted, resolved } =
-            specs::encode(tx, keys, (organisation, id), spec).await?;
+            specs::encode(tx, keys, organisation, id, spec).await?;
         rows.push(json!({
             "id": encode_json_uuid(id), "name": spec.name, "spec": redacted,
             "sealed": encrypted.map(encode_json_bytes), "enabled": spec.enabled,
@@ -334,7 +334,7 @@ pub async fn replace(
     }
 
     let EncodedSpec { redacted, encrypted, resolved } =
-        specs::encode(tx, keys, (organisation, id), spec).await?;
+        specs::encode(tx, keys, organisation, id, spec).await?;
     let name = &spec.name;
     let enabled = spec.enabled;
     let values = params![organisation, id, name, revision, &redacted, encrypted, enabled, now];

@@ -25,7 +25,7 @@ pub(super) struct EncodedSpec {
 pub(super) async fn encode(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation, monitor): (OrganisationId, MonitorId),
+    organisation: OrganisationId, monitor: MonitorId,
     spec: &MonitorSpec,
 ) -> Result<EncodedSpec, StoreError> {
     let redacted_spec = secrets::redact(spec);

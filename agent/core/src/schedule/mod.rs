@@ -156,7 +156,7 @@ impl<C: Clone> Schedule<C> {
         if clock_jumped {
             // Extend the deadlines of waiting checks, so that the clock jump doesn't make them
             // expire.
-            self.clamp_deadlines((now.control_ms.saturating_add(MAX_SLOT_WAIT_MS), i64::MAX));
+            self.clamp_deadlines(now.control_ms.saturating_add(MAX_SLOT_WAIT_MS), i64::MAX);
         }
         let reason = if clock_jumped { MissedReason::Suspend } else { MissedReason::Overload };
         self.queue_due_slots(now.control_ms, reason);
@@ -358,7 +358,7 @@ impl<C: Clone> Schedule<C> {
     fn start_slot(&mut self, entry_index: usize, waiting: WaitingSlot, now: Now) {
         self.entries[entry_index].waiting = None;
         let WaitingSlot { slot, due_ms, ticket, .. } = waiting;
-        self.launch(entry_index, ticket, (slot, due_ms), None, now);
+        self.launch(entry_index, ticket, slot, due_ms, None, now);
     }
 
     /// Starts any due confirmation checks that the limits allow. They take priority over regularly
@@ -387,7 +387,7 @@ impl<C: Clone> Schedule<C> {
                     self.launch(
                         active.entry_index,
                         ticket,
-                        (slot, now.control_ms),
+                        slot, now.control_ms,
                         Some(check),
                         now,
                     );
@@ -408,7 +408,7 @@ impl<C: Clone> Schedule<C> {
         &mut self,
         entry_index: usize,
         ticket: Ticket,
-        (slot, due_ms): (i64, i64),
+        slot: i64, due_ms: i64,
         confirmation: Option<ConfirmationCheck>,
         now: Now,
     ) {

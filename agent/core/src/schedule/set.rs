@@ -63,7 +63,7 @@ impl<C: Clone> Schedule<C> {
         }
 
         self.reindex(&targets);
-        self.clamp_deadlines((i64::MIN, i64::MAX));
+        self.clamp_deadlines(i64::MIN, i64::MAX);
         self.handle_timeout(now);
     }
 
@@ -173,7 +173,7 @@ impl<C: Clone> Schedule<C> {
         self.processed_through_ms = Some(now_ms);
         self.upcoming.clear();
         (0..self.entries.len()).for_each(|entry_index| self.schedule_next_slot(entry_index));
-        self.clamp_deadlines((i64::MIN, now_ms.saturating_add(MAX_SLOT_WAIT_MS)));
+        self.clamp_deadlines(i64::MIN, now_ms.saturating_add(MAX_SLOT_WAIT_MS));
     }
 }
 

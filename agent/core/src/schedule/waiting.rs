@@ -143,7 +143,7 @@ impl<C: Clone> Schedule<C> {
     }
 
     /// Clamps every waiting check's deadline to the given range, and rebuilds the deadline queue.
-    pub(super) fn clamp_deadlines(&mut self, (min_ms, max_ms): (i64, i64)) {
+    pub(super) fn clamp_deadlines(&mut self, min_ms: i64, max_ms: i64) {
         let mut deadlines = Vec::new();
         for (entry_index, entry) in self.entries.iter_mut().enumerate() {
             if let Some(waiting) = &mut entry.waiting {

@@ -76,7 +76,7 @@ impl<C: Client> Probe for ClientProbe<C> {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
         let security = spec.login.security;
         let port = if security == Security::Tls { C::TLS_PORT } else { C::PORT };
-        let server = Server::new(context, spec, (&spec.target, port), security, C::STARTTLS)?;
+        let server = Server::new(context, spec, &spec.target, port, security, C::STARTTLS)?;
         Ok(Self { server, client: C::new(context, spec) })
     }
 

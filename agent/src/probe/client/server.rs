@@ -34,7 +34,7 @@ impl Server {
     pub(super) fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
-        (address, default_port): (&str, u16),
+        address: &str, default_port: u16,
         security: Security,
         starttls: Option<StartTls>,
     ) -> Result<Self, Failure> {

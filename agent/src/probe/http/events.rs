@@ -42,7 +42,7 @@ impl HttpProbe {
                     return self.handle_stream_timeout(
                         failure,
                         decoder,
-                        (context, metadata),
+                        context, metadata,
                         observation,
                     );
                 }
@@ -88,7 +88,7 @@ impl HttpProbe {
         &self,
         timeout: Failure,
         decoder: &mut BodyDecoder<'_>,
-        (context, metadata): (&ProbeContext, ResponseData<'_>),
+        context: &ProbeContext, metadata: ResponseData<'_>,
         observation: &Observation,
     ) -> Result<(), Failure> {
         let reader = decoder.reader();

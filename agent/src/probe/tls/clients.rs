@@ -116,7 +116,7 @@ impl TlsClients {
             &self.chain_cache,
         ));
         let config =
-            options::build_config((&self.provider, &self.time), options, &policy, protocols)?;
+            options::build_config(&self.provider, &self.time, options, &policy, protocols)?;
         let shared = Arc::new(SharedConfig { config, policy });
         caches.clients.insert(key, &shared);
         Ok(TlsClient { shared, server_name })

@@ -63,7 +63,7 @@ fn protocol_versions(min_version: TlsVersion) -> &'static [&'static SupportedPro
 /// Builds the shared client configuration. Each handshake supplies its own server name and
 /// `HandshakeRecorder`.
 pub(super) fn build_config(
-    (provider, time): (&Arc<CryptoProvider>, &Arc<ControlTime>),
+    provider: &Arc<CryptoProvider>, time: &Arc<ControlTime>,
     options: &TlsOptions,
     policy: &Arc<VerificationPolicy>,
     protocols: &[&str],

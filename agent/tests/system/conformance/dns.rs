@@ -92,7 +92,7 @@ fn expect_answers(answers: &[&str]) -> Value {
 /// Returns testers for one server's UDP, TCP, TLS and HTTPS transports.
 fn all_transports<'a>(
     context: &'a ProbeContext,
-    (plain, tls, https): (SocketAddr, SocketAddr, SocketAddr),
+    plain: SocketAddr, tls: SocketAddr, https: SocketAddr,
     server_name: &'static str,
 ) -> [DnsTester<'a>; 4] {
     [("udp", plain), ("tcp", plain), ("tls", tls), ("https", https)]
@@ -104,7 +104,7 @@ async fn bind_serves_all_record_types_over_all_transports() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
     let context = new_context(&ca, Vec::new());
-    for tester in all_transports(&context, (bind.plain, bind.tls, bind.https), BIND_NAME) {
+    for tester in all_transports(&context, bind.plain, bind.tls, bind.https, BIND_NAME) {
         for (target, record, answers) in [
             ("www.example.test", "A", &["192.0.2.1", "192.0.2.2"][..]),
             ("WWW.Example.Test.", "AAAA", &["2001:DB8:0::1"]),
@@ -166,7 +166,7 @@ async fn truncated_response_retries_over_tcp() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
     let context = new_context(&ca, Vec::new());
-    for tester in all_transports(&context, (bind.plain, bind.tls, bind.https), BIND_NAME) {
+    for tester in all_transports(&context, bind.plain, bind.tls, bind.https, BIND_NAME) {
         let observation = tester.assert_succeeds("big.example.test", "TXT", json!({})).await;
         assert_eq!(dns_facts(&observation).answers.len(), BIG_TXT_RECORD_COUNT);
         assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
@@ -184,7 +184,7 @@ async fn unbound_returns_non_authoritative_answers() {
     let unbound = Unbound::start(&ca, bind.plain);
     let context = new_context(&ca, vec![unbound.plain]);
     for tester in
-        all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)
+        all_transports(&context, unbound.plain, unbound.tls, unbound.https, UNBOUND_NAME)
     {
         let overrides = json!({ "expect": { "answers": ["192.0.2.1"], "authoritative": false } });
         tester.assert_succeeds("alias.example.test", "A", overrides).await;
@@ -200,14 +200,14 @@ async fn unbound_returns_non_authoritative_answers() {
 
     let wrong_url = format!("https://{}/elsewhere", unbound.https);
     let tester =
-        all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[3];
+        all_transports(&context, unbound.plain, unbound.tls, unbound.https, UNBOUND_NAME)[3];
     let dns = json!({ "dns": { "server": wrong_url, "transport": "https" } });
     tester.assert_fails("www.example.test", dns, Reason::Status).await;
 
     // Query Unbound as the system resolver, which is exempt from the egress policy.
     let system_resolver = json!({ "dns": { "record": "MX" } });
     let observation =
-        all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[0]
+        all_transports(&context, unbound.plain, unbound.tls, unbound.https, UNBOUND_NAME)[0]
             .assert_succeeds("example.test", "MX", system_resolver)
             .await;
     assert_eq!(
@@ -223,7 +223,7 @@ async fn dnsdist_errors_map_to_reasons() {
     let dnsdist = Dnsdist::start(&ca, bind.plain);
     let context = new_context(&ca, Vec::new());
     for tester in
-        all_transports(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME)
+        all_transports(&context, dnsdist.plain, dnsdist.tls, dnsdist.https, DNSDIST_NAME)
     {
         tester
             .assert_succeeds("www.example.test", "A", expect_answers(&["192.0.2.1", "192.0.2.2"]))
@@ -245,7 +245,7 @@ async fn dnsdist_errors_map_to_reasons() {
 
     // On stream transports, dnsdist closes the connection when it drops a query.
     let [udp, tcp, tls, _] =
-        all_transports(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME);
+        all_transports(&context, dnsdist.plain, dnsdist.tls, dnsdist.https, DNSDIST_NAME);
     udp.assert_fails("drop.test", json!({ "timeout": "500ms" }), Reason::DnsTimeout).await;
     for tester in [tcp, tls] {
         tester.assert_fails("drop.test", json!({}), Reason::ResetProcessing).await;
@@ -289,7 +289,7 @@ async fn frozen_server_times_out_and_closed_port_is_refused() {
     let short_timeout = || json!({ "timeout": "500ms" });
     bind.daemon.freeze();
     let [udp, tcp, tls, https] =
-        all_transports(&context, (bind.plain, bind.tls, bind.https), BIND_NAME);
+        all_transports(&context, bind.plain, bind.tls, bind.https, BIND_NAME);
     for tester in [udp, tcp] {
         tester.assert_fails("www.example.test", short_timeout(), Reason::DnsTimeout).await;
     }
@@ -298,7 +298,7 @@ async fn frozen_server_times_out_and_closed_port_is_refused() {
     }
 
     let closed = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
-    for tester in all_transports(&context, (closed, closed, closed), BIND_NAME) {
+    for tester in all_transports(&context, closed, closed, closed, BIND_NAME) {
         tester.assert_fails("www.example.test", json!({}), Reason::ConnectRefused).await;
     }
 

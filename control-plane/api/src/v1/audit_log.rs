@@ -100,7 +100,7 @@ async fn list(
 ) -> Result<Paged<EntryView>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let before = page.cursor_id()?.unwrap_or(AuditEntryId::max());
-    let filter = build_filter(query.actor, query.kind, query.subject, (query.from, query.to));
+    let filter = build_filter(query.actor, query.kind, query.subject, query.from, query.to);
     let mut tx = api.shared.store.read().await?;
     let rows = audit::list_page(&mut tx, caller.organisation, &filter, before, page.fetch_limit()?)
         .await?;
@@ -120,7 +120,7 @@ async fn export(
         Some("csv") => ("csv", to_csv_row),
         Some(_) => return Err(Problem::invalid_field("format", "must be jsonl or csv")),
     };
-    let filter = build_filter(query.actor, query.kind, query.subject, (query.from, query.to));
+    let filter = build_filter(query.actor, query.kind, query.subject, query.from, query.to);
 
     let mut tx = api.shared.store.read().await?;
     let latest =
@@ -185,7 +185,7 @@ fn build_filter(
     actor: Option<String>,
     kind: Option<String>,
     subject: Option<String>,
-    (from, to): (Option<ApiTimestamp>, Option<ApiTimestamp>),
+    from: Option<ApiTimestamp>, to: Option<ApiTimestamp>,
 ) -> Filter {
     let from = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from);
     let to = to.map_or(Timestamp::MAX, Timestamp::from);

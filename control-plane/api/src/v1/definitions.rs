@@ -113,8 +113,8 @@ pub(super) async fn validate_added_monitors<S: Spec>(
 /// Handles a `PUT` or `PATCH` request. `to_change` converts the request body to a full or partial
 /// update.
 pub(super) async fn update<S: Spec, V: DefinitionView<S>, B: serde::de::DeserializeOwned>(
-    (api, caller): (&Api, Caller),
-    (id, preconditions, body): (S::Id, IfMatch, JsonBody),
+    api: &Api, caller: Caller,
+    id: S::Id, preconditions: IfMatch, body: JsonBody,
     to_change: fn(B) -> SpecChange<S>,
 ) -> Result<Response, Problem> {
     let change = body
@@ -125,7 +125,7 @@ pub(super) async fn update<S: Spec, V: DefinitionView<S>, B: serde::de::Deserial
 
 /// Handles a `DELETE` request.
 pub(super) async fn delete<S: Spec, V: DefinitionView<S>>(
-    (api, caller): (&Api, Caller),
+    api: &Api, caller: Caller,
     id: S::Id,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
@@ -140,7 +140,7 @@ pub(super) async fn delete<S: Spec, V: DefinitionView<S>>(
 /// Applies a resource from a configuration file, replacing the resource with `existing_id` or
 /// creating a new one.
 pub(super) async fn put<S: Spec, V: DefinitionView<S>>(
-    (tx, caller): (&mut Tx, Caller),
+    tx: &mut Tx, caller: Caller,
     body: JsonBody,
     existing_id: Option<S::Id>,
 ) -> Result<UpsertOutcome, Problem> {
@@ -148,7 +148,7 @@ pub(super) async fn put<S: Spec, V: DefinitionView<S>>(
     let parse_body = || body.parse_create::<S>(&DEFINITION);
     let name = parse_body()?.value.name().to_owned();
     resource::upsert::<V>(
-        (tx, caller),
+        tx, caller,
         name,
         existing,
         (parse_body, |_| Ok(parse_body()?.map(SpecChange::Replace))),

@@ -145,7 +145,7 @@ async fn history(
             _ => charts::HalfHourlyMedians::default(),
         };
         let checks = if include_checks {
-            Some(charts::count_checks(&mut tx, (organisation, id), &requested.range, now).await?)
+            Some(charts::count_checks(&mut tx, organisation, id, &requested.range, now).await?)
         } else {
             None
         };

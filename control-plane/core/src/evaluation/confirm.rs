@@ -171,7 +171,7 @@ impl ConfirmationBudget {
             Decision::Request { max_failures, .. } => max_failures,
         };
         let origin = Some((streak.region_id, streak.agent_id.clone()));
-        self.build_round(monitor, (origin, failures), new_id, now)
+        self.build_round(monitor, origin, failures, new_id, now)
             .ok_or(SkipReason::NoAgentAvailable)
     }
 
@@ -184,7 +184,7 @@ impl ConfirmationBudget {
     ) -> Option<ConfirmationRound> {
         let recent = self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host());
         let is_allowed = may_recheck(self.last_confirmation(monitor), recent, now);
-        is_allowed.then(|| self.build_round(monitor, (None, 1), new_id, now))?
+        is_allowed.then(|| self.build_round(monitor, None, 1, new_id, now))?
     }
 
     /// Builds a request for confirmation checks, or returns `None` if no agent can run them.
@@ -192,7 +192,7 @@ impl ConfirmationBudget {
     fn build_round(
         &self,
         monitor: &MonitorWithRegions,
-        (origin, max_failures): (Option<(RegionId, String)>, u32),
+        origin: Option<(RegionId, String)>, max_failures: u32,
         new_id: &mut dyn FnMut() -> ConfirmationId,
         now: Timestamp,
     ) -> Option<ConfirmationRound> {

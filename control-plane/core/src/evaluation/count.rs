@@ -87,7 +87,7 @@ pub fn count_reports(
 /// Feeds `reports` into failure rate detection, and applies the result to `regions`.
 pub fn update_failure_rate<'a>(
     recent: &mut RecentChecks,
-    (spec, regions): (&MonitorSpec, &mut [MonitorRegion]),
+    spec: &MonitorSpec, regions: &mut [MonitorRegion],
     reports: impl Iterator<Item = (RegionId, &'a SlotReport)>,
     now: Timestamp,
 ) {

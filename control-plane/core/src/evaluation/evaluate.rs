@@ -27,7 +27,7 @@ pub fn evaluate(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> MonitorChanges {
-    evaluate_with_override(snapshot, reports, (group_wait, None), now)
+    evaluate_with_override(snapshot, reports, group_wait, None, now)
 }
 
 /// Like [`evaluate`], but can resolve a flapping incident without waiting for the monitor to stay
@@ -35,7 +35,7 @@ pub fn evaluate(
 pub(super) fn evaluate_with_override(
     snapshot: &mut MonitorSnapshot,
     reports: &[RegionReports],
-    (group_wait_ms, settle_skipped_by): (TimeDelta, Option<String>),
+    group_wait_ms: TimeDelta, settle_skipped_by: Option<String>,
     now: Timestamp,
 ) -> MonitorChanges {
     let mut changes = MonitorChanges::default();
@@ -200,7 +200,7 @@ fn update_recent_checks(
         .flat_map(|region| region.reports.iter().map(|report| (region.region_id, report)));
     update_failure_rate(
         &mut monitor.recent_checks,
-        (&monitor.spec, &mut monitor.regions),
+        &monitor.spec, &mut monitor.regions,
         all_reports,
         now,
     );

@@ -19,7 +19,7 @@ impl OngoingOutage {
     /// differs, in which case the monitor needs a full evaluation.
     pub fn apply_repeated_reports(
         &self,
-        (region_id, revision): (RegionId, i64),
+        region_id: RegionId, revision: i64,
         row: Option<&StateRow>,
         reports: &[SlotReport],
         now: Timestamp,

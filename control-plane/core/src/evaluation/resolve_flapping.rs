@@ -36,7 +36,7 @@ pub fn resolve_flapping(
     }
 
     let changes =
-        evaluate_with_override(snapshot, &[], (group_wait, Some(resolved_by.to_owned())), now);
+        evaluate_with_override(snapshot, &[], group_wait, Some(resolved_by.to_owned()), now);
     let end = changes.change.as_ref().map(Change::details).and_then(|details| details.end);
     if end.is_some_and(|end| end.reason.is_none()) {
         return Ok(changes);

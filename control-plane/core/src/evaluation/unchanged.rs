@@ -66,13 +66,13 @@ pub fn unchanged_until(
     let steps = &LOOKAHEAD_STEPS[..LOOKAHEAD_STEPS.len() - usize::from(!is_ongoing_outage)];
     let times = steps.iter().map(|step| now.saturating_add(*step));
     times
-        .take_while(|at| is_unchanged_at(updated.clone(), (is_ongoing_outage, rechecks), *at))
+        .take_while(|at| is_unchanged_at(updated.clone(), is_ongoing_outage, rechecks, *at))
         .last()
 }
 
 fn is_unchanged_at(
     mut snapshot: MonitorSnapshot,
-    (is_ongoing_outage, rechecks): (bool, RecheckAvailability),
+    is_ongoing_outage: bool, rechecks: RecheckAvailability,
     at: Timestamp,
 ) -> bool {
     for region in &mut snapshot.monitor.regions {

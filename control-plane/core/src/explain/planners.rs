@@ -139,7 +139,7 @@ impl TrustEvidence {
                 let name = stored.subject;
                 let started_at = stored.started_at;
                 let condition =
-                    trusted_condition(&vantage, (subject, &id), (name, started_at), stored.at);
+                    trusted_condition(&vantage, (subject, &id), name, started_at, stored.at);
                 let resolution =
                     reconcile(Some(&reconstruct_incident(stored)), condition, stored.at);
                 resolution.filter(|_| replayed.incidents_to_resolve.contains(&(subject, id)))

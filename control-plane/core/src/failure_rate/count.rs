@@ -42,7 +42,7 @@ impl RecentChecks {
             // accept late failures within the timeout.
             if is_failure && at < window.checked_at && window.checked_at - at <= rule.timeout {
                 self.cause.record_failure(check);
-                self.record_failure_run(region_id, (at, 1), rule);
+                self.record_failure_run(region_id, at, 1, rule);
                 self.cause.ended_at = self.cause.ended_at.max(window.checked_at);
                 self.regions.entry(region_id).or_default().add_successes(1);
             }
@@ -161,7 +161,7 @@ impl RecentChecks {
     fn record_success(&mut self, region_id: RegionId, at: Timestamp, rule: &FailureRateRule) {
         let run = self.regions.entry(region_id).or_default().run.take();
         if let Some(run) = run.filter(|run| !run.is_quorum_outage) {
-            self.record_failure_run(region_id, (run.started_at, run.failures), rule);
+            self.record_failure_run(region_id, run.started_at, run.failures, rule);
             self.cause.ended_at = self.cause.ended_at.max(at);
         }
 
@@ -185,7 +185,7 @@ impl RecentChecks {
     fn record_failure_run(
         &mut self,
         region_id: RegionId,
-        (started_at, failures): (Timestamp, u32),
+        started_at: Timestamp, failures: u32,
         rule: &FailureRateRule,
     ) {
         self.regions.entry(region_id).or_default().add_failures(failures);

@@ -316,7 +316,7 @@ impl<'a> Replay<'a> {
         self.is_dirty |= self.recent_checks.is_tracking();
         let current = arrived.iter().filter(|arrival| arrival.revision == revision.number);
         let reports = current.map(|arrival| (arrival.region_id, &arrival.report));
-        update_failure_rate(&mut self.recent_checks, (spec, &mut self.regions), reports, self.now);
+        update_failure_rate(&mut self.recent_checks, spec, &mut self.regions, reports, self.now);
     }
 
     fn update_latest_check(&mut self, arrival: &ReceivedReport) {

@@ -198,14 +198,14 @@ pub fn close_unrecovered(
 ) -> Option<Change> {
     let end = ResolutionOutcome::Unrecovered(ending);
     let text = sentence::stopped_summary(name, ending);
-    resolve(open, labels, (end, None), text, now)
+    resolve(open, labels, end, None, text, now)
 }
 
 /// Resolves an incident. `text` contains the summary and the reason.
 pub(super) fn resolve(
     open: &OpenIncident,
     labels: &BTreeMap<String, String>,
-    (end, details): (ResolutionOutcome, Option<Details>),
+    end: ResolutionOutcome, details: Option<Details>,
     text: (String, &str),
     now: Timestamp,
 ) -> Option<Change> {

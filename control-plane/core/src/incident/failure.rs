@@ -24,7 +24,7 @@ pub(super) fn initial_failure(input: &Input, finding: Finding, now: Timestamp) -
         }
         Finding::NoData => input.unknown_since,
     };
-    build_failure((input, None), finding, started_at.unwrap_or(now), intent, "")
+    build_failure(input, None, finding, started_at.unwrap_or(now), intent, "")
 }
 
 /// Builds the failure that updates an open incident.
@@ -87,7 +87,7 @@ pub(super) fn updated_failure(
     let resets_start = became_degraded || (reached_quorum && open.phase == OutagePhase::None);
     let new_start = evaluation.since.filter(|_| resets_start);
     let started_at = new_start.unwrap_or(open.started_at);
-    let mut failure = build_failure((input, Some(open)), finding, started_at, intent, skip_reason);
+    let mut failure = build_failure(input, Some(open), finding, started_at, intent, skip_reason);
 
     let is_relapse = intent.is_some() && (reached_quorum || became_full_outage || is_new_rate);
     failure.details.relapses = open.details.relapses + u32::from(is_relapse);
@@ -107,7 +107,7 @@ pub(super) fn reaches_quorum(open: &OpenIncident, evaluation: &Evaluation) -> bo
 }
 
 fn build_failure(
-    (input, open): (&Input, Option<&OpenIncident>),
+    input: &Input, open: Option<&OpenIncident>,
     finding: Finding,
     started_at: Timestamp,
     intent: Option<Intent>,

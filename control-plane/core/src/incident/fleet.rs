@@ -105,7 +105,7 @@ pub fn agent_quarantined(name: &str, region: &str, now: Timestamp) -> Condition 
 /// Resolves the incident of an offline agent that has since reconnected or been removed.
 pub fn resolve_offline_agent(
     fleet: &Input,
-    (id, name): (&str, &str),
+    id: &str, name: &str,
     open: &OpenIncident,
     now: Timestamp,
 ) -> Condition {

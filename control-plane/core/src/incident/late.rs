@@ -73,18 +73,18 @@ pub fn open_retroactively(
 pub fn resolve_retroactively(
     spec: &MonitorSpec,
     open: &OpenIncident,
-    (up_period, end): (&Range<Timestamp>, ResolutionOutcome),
+    up_period: &Range<Timestamp>, end: ResolutionOutcome,
     now: Timestamp,
 ) -> Option<Change> {
     let relapse_note =
         format!(". It failed again at {}, which is a new incident", format_utc(up_period.end));
     let (summary, details) =
-        describe_resolution(spec, open, (up_period.start, end), (&relapse_note, None));
+        describe_resolution(spec, open, up_period.start, end, &relapse_note, None);
     let reason = format!(
         "the checks show a recovery {}",
         format_time_range(up_period.start, Some(up_period.end))
     );
-    resolve(open, &spec.labels, (end, Some(details)), (summary, &reason), now)
+    resolve(open, &spec.labels, end, Some(details), (summary, &reason), now)
 }
 
 /// Returns the changes that open and resolve an incident for a missed outage. Users get a single
@@ -110,10 +110,10 @@ pub fn backfill_incident(
         ..OpenIncident::new(opened.verdict, opened.scope, span.start, now)
     };
 
-    let (summary, details) = describe_resolution(spec, &open, (span.end, end), ("", delay));
+    let (summary, details) = describe_resolution(spec, &open, span.end, end, "", delay);
     let reason =
         format!("the checks show an outage {}", format_time_range(span.start, Some(span.end)));
-    let resolved = resolve(&open, &spec.labels, (end, Some(details)), (summary, &reason), now)?;
+    let resolved = resolve(&open, &spec.labels, end, Some(details), (summary, &reason), now)?;
     Some((input, opened, resolved))
 }
 
@@ -122,8 +122,8 @@ pub fn backfill_incident(
 fn describe_resolution(
     spec: &MonitorSpec,
     open: &OpenIncident,
-    (ended_at, end): (Timestamp, ResolutionOutcome),
-    (suffix, delay): (&str, Option<DetectionDelay>),
+    ended_at: Timestamp, end: ResolutionOutcome,
+    suffix: &str, delay: Option<DetectionDelay>,
 ) -> (String, Details) {
     let name = &spec.name;
     let duration = ended_at - open.started_at;

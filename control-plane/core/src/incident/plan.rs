@@ -28,7 +28,7 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let open = input.open_incident.as_ref().filter(|open| !is_separate(open));
 
     let (condition, settle_until) = match open {
-        Some(open) => monitor_condition(input, open, (finding, is_slow), now),
+        Some(open) => monitor_condition(input, open, finding, is_slow, now),
         None => {
             let active = finding.filter(|finding| finding.is_outage() || !evaluation.is_recovering);
             let active = active.filter(|finding| {
@@ -68,7 +68,7 @@ fn belongs_to_previous_incident(input: &Input, now: Timestamp) -> bool {
 fn monitor_condition(
     input: &Input,
     open: &OpenIncident,
-    (finding, is_slow): (Option<Finding>, bool),
+    finding: Option<Finding>, is_slow: bool,
     now: Timestamp,
 ) -> (Condition, Option<Timestamp>) {
     let evaluation = &input.evaluation;

@@ -27,7 +27,7 @@ pub struct StaleSecret {
 /// Decides whether to open, update or resolve a secret manager's incident, given when it last
 /// returned a value (`refreshed_at`) and the refresh interval.
 pub fn condition(
-    (manager, refreshed_at): (SecretManagerKind, Option<Timestamp>),
+    manager: SecretManagerKind, refreshed_at: Option<Timestamp>,
     stale: &[StaleSecret],
     open: Option<&OpenIncident>,
     (refresh_interval_ms, now): (TimeDelta, Timestamp),

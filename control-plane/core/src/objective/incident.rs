@@ -19,8 +19,8 @@ const REASON: &str = "burn rates count the time that was bad by the quorum";
 /// Decides whether to open, update or resolve an SLO's incident. `exempt_channels` have already
 /// been notified of all of its downtime as outages.
 pub fn condition(
-    (spec, budget): (&ObjectiveSpec, &Budget),
-    (history, exempt_channels): (&ObjectiveHistory, &BTreeSet<ChannelId>),
+    spec: &ObjectiveSpec, budget: &Budget,
+    history: &ObjectiveHistory, exempt_channels: &BTreeSet<ChannelId>,
     open: Option<&OpenIncident>,
     now: Timestamp,
 ) -> Condition {

@@ -115,7 +115,7 @@ pub fn compute_history(
             region::compute_transitions(&history, region_id, checks, initial_verdict, window),
         )
     });
-    sweep::compute_verdicts(&history, (&states.collect(), &rates), stored, window)
+    sweep::compute_verdicts(&history, &states.collect(), &rates, stored, window)
 }
 
 /// Returns the verdict in effect at time `at`.

@@ -60,7 +60,7 @@ impl FailureRateTimeline {
                 rates.update_rate(&recent, changed_at);
             }
 
-            let should_count = effective_revision(history, (region_id, *revision), at).is_some()
+            let should_count = effective_revision(history, region_id, *revision, at).is_some()
                 && !history.is_region_distrusted(region_id, at);
             let Some(rule) = rule.as_ref().filter(|_| should_count) else { continue };
             recent.expire(Some(rule), at);

@@ -140,7 +140,7 @@ pub(super) fn compute_transitions(
             (check.outcome, check.reason) =
                 (Outcome::Unsupported, Some(DISTRUSTED_FAILURE_REASON.to_owned()));
         }
-        if let Some(revision) = effective_revision(history, (region_id, revision_number), at) {
+        if let Some(revision) = effective_revision(history, region_id, revision_number, at) {
             timeline.add_check(revision, check);
         }
     }
@@ -155,7 +155,7 @@ pub(super) fn compute_transitions(
 /// the monitor has since been paused, given another target or removed from the region.
 pub(super) fn effective_revision(
     history: &History,
-    (region_id, revision_number): (RegionId, i64),
+    region_id: RegionId, revision_number: i64,
     at: Timestamp,
 ) -> Option<&Revision> {
     let checked = history.revision(revision_number)?;

@@ -114,7 +114,7 @@ fn repairs_for_incident<'a>(
     cause: RecomputeCause,
 ) -> Vec<IncidentRepair<'a>> {
     let (Some(&first), Some(&last)) = (outages.first(), outages.last()) else { return Vec::new() };
-    let (started_at, recovered_at) = observed_span(incident, (first, last), window);
+    let (started_at, recovered_at) = observed_span(incident, first, last, window);
     let update_span = |recovered_at| IncidentRepair::UpdateSpan {
         incident_id: incident.id,
         started_at,
@@ -190,7 +190,7 @@ pub(super) fn overlaps(incident: &ExistingIncident, outage: &Outage) -> bool {
 /// include other outages before or after the window.
 fn observed_span(
     incident: &ExistingIncident,
-    (first, last): (&Outage, &Outage),
+    first: &Outage, last: &Outage,
     window: &Window,
 ) -> (Option<Timestamp>, Option<Timestamp>) {
     let range = &window.range;

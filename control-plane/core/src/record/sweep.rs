@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 
 pub(super) fn compute_verdicts(
     history: &History,
-    (states, rates): (&TransitionsByRegion, &FailureRateTimeline),
+    states: &TransitionsByRegion, rates: &FailureRateTimeline,
     stored: &[VerdictChange],
     window: &Window,
 ) -> VerdictHistory {
@@ -32,7 +32,7 @@ pub(super) fn compute_verdicts(
         let revision = history.revision_at(at).filter(|revision| revision.spec.enabled);
         let spec = revision.map(|revision| &revision.spec);
         let probed_spec = spec.filter(|spec| spec.kind != Kind::Heartbeat);
-        let evaluation = probed_spec.map(|spec| evaluate_at(history, (states, rates), spec, at));
+        let evaluation = probed_spec.map(|spec| evaluate_at(history, states, rates, spec, at));
         let stored_verdict = verdict_at(stored, at);
         let verdict = match (&evaluation, spec) {
             (Some(evaluation), Some(spec))
@@ -84,7 +84,7 @@ fn regions_disagreed(
 
 fn evaluate_at(
     history: &History,
-    (states, rates): (&TransitionsByRegion, &FailureRateTimeline),
+    states: &TransitionsByRegion, rates: &FailureRateTimeline,
     spec: &MonitorSpec,
     at: Timestamp,
 ) -> Evaluation {

@@ -20,7 +20,7 @@ pub struct RegionStateSpan {
 pub fn build_state_spans(
     checks: Vec<StoredCheck>,
     max_gap: TimeDelta,
-    (from, to): (Timestamp, Timestamp),
+    from: Timestamp, to: Timestamp,
 ) -> Vec<RegionStateSpan> {
     let mut spans: Vec<RegionStateSpan> = Vec::new();
     let mut last_check_at = from;

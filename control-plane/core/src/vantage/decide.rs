@@ -301,6 +301,6 @@ impl TrustChanges {
         incident: &OpenIncident,
         now: Timestamp,
     ) -> Condition {
-        trusted_condition(&self.input, subject, (name, incident.started_at), now)
+        trusted_condition(&self.input, subject, name, incident.started_at, now)
     }
 }

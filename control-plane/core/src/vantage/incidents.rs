@@ -35,7 +35,7 @@ pub fn distrusted_condition(
 pub fn trusted_condition(
     input: &TrustInput,
     (kind, id): (SubjectKind, &str),
-    (name, distrusted_at): (&str, Timestamp),
+    name: &str, distrusted_at: Timestamp,
     now: Timestamp,
 ) -> Condition {
     let duration = format_elapsed(now - distrusted_at);

@@ -391,7 +391,7 @@ fn missed_outage_gets_incident_unless_brief() {
     };
     let failures = compute_full(history.clone(), 10).failures;
     let end_repairs = end_time_repairs(
-        (&failures, &outages),
+        &failures, &outages,
         &resolved_late,
         &full_window(10),
         RecomputeCause::LateResults,
@@ -425,7 +425,7 @@ fn local_incident_ends_when_failing_regions_recover() {
             is_local,
         };
         match end_time_repairs(
-            (&failures, &outages),
+            &failures, &outages,
             &[incident],
             &full_window(20),
             RecomputeCause::StateChange,

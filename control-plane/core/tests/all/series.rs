@@ -308,7 +308,7 @@ fn consecutive_equal_states_merge_into_one_span() {
     let checks =
         outcomes.map(|(number, outcome)| stored_check(slot_due_us(number), outcome, 500)).into();
     let due_at = |number: i64| slot_due_us(number) / 1_000;
-    let spans = build_state_spans(checks, ms(90_000), (ts(due_at(0)), ts(due_at(15))));
+    let spans = build_state_spans(checks, ms(90_000), ts(due_at(0)), ts(due_at(15)));
     let actual: Vec<_> = spans
         .iter()
         .map(|span| {

@@ -40,7 +40,7 @@ pub(super) async fn lock_and_apply_repeats(
         for (&(monitor_id, revision), reports) in region_reports {
             let Some(outage) = ongoing.remove(&monitor_id) else { continue };
             if let Some(update) = outage.apply_repeated_reports(
-                (region_id, revision),
+                region_id, revision,
                 stored_rows.get(&monitor_id),
                 reports,
                 now,

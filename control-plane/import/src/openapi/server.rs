@@ -44,7 +44,7 @@ pub(super) fn parse_base_url(text: &str) -> Result<Url, BaseUrlError> {
 impl ServerSelector {
     pub(super) fn new(
         document: Document<'_>,
-        (override_url, location): (Option<&str>, Option<&Url>),
+        override_url: Option<&str>, location: Option<&Url>,
         operations: &[&Operation<'_>],
     ) -> Result<Self> {
         let override_url = override_url

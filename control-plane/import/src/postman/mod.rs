@@ -108,7 +108,7 @@ pub(crate) fn convert_into(
     let mut reported = BTreeSet::new();
     for (entry, name) in entries.iter().zip(make_unique(&names)) {
         let mut script_omissions = Vec::new();
-        match request::convert(entry, (requests.len(), name), &mut variables, &mut script_omissions)
+        match request::convert(entry, requests.len(), name, &mut variables, &mut script_omissions)
         {
             Ok(request) => requests.push(request),
             Err(error) => imported.add_omission(&entry.title, error),

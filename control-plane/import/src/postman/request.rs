@@ -32,7 +32,7 @@ pub(super) struct ConvertedRequest {
 /// `(script owner, description)` pairs.
 pub(super) fn convert(
     entry: &CollectionEntry<'_>,
-    (position, name): (usize, String),
+    position: usize, name: String,
     variables: &mut Variables<'_>,
     script_omissions: &mut Vec<(String, String)>,
 ) -> Result<ConvertedRequest, String> {

@@ -111,13 +111,13 @@ impl<'a> Variables<'a> {
         draft: &mut Draft,
     ) -> Result<String, String> {
         let mut output = String::new();
-        self.expand_into(text, (is_credential, MAX_DEPTH), draft, &mut output).map(|()| output)
+        self.expand_into(text, is_credential, MAX_DEPTH, draft, &mut output).map(|()| output)
     }
 
     fn expand_into(
         &mut self,
         text: &str,
-        (is_credential, depth): (bool, usize),
+        is_credential: bool, depth: usize,
         draft: &mut Draft,
         output: &mut String,
     ) -> Result<(), String> {
@@ -143,7 +143,7 @@ impl<'a> Variables<'a> {
                     draft.notes.extend(is_secret.then_some(PLAINTEXT_SECRET_NOTE));
                     self.expand_into(
                         &values::to_unquoted_string(&value),
-                        (is_credential, depth - 1),
+                        is_credential, depth - 1,
                         draft,
                         output,
                     )?;

@@ -51,7 +51,7 @@ pub(super) async fn load_snapshot(
         tx,
         organisation_id,
         &incidents,
-        (&pending_monitors, pending_ids.is_empty()),
+        &pending_monitors, pending_ids.is_empty(),
         now,
     );
     let mut monitors = monitors.await?;
@@ -66,7 +66,7 @@ pub(super) async fn load_snapshot(
             break;
         }
         monitors
-            .extend(self::load_monitors(tx, organisation_id, &parents, (&[], false), now).await?);
+            .extend(self::load_monitors(tx, organisation_id, &parents, &[], false, now).await?);
         incidents.extend(parents);
     }
 
@@ -184,7 +184,7 @@ pub(super) async fn load_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
-    (pending_monitors, nothing_pending): (&[MonitorId], bool),
+    pending_monitors: &[MonitorId], nothing_pending: bool,
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
     let mut facts_by_id =

@@ -81,7 +81,7 @@ pub(super) async fn refresh_snapshot(
         reloaded.iter().filter_map(Incident::monitor_id).collect();
     let reloaded = reloaded.into_iter().map(|incident| (incident.id, incident)).collect();
     snapshot.monitors.extend(
-        load_monitors(tx, organisation_id, &reloaded, (&pending_monitors, false), now).await?,
+        load_monitors(tx, organisation_id, &reloaded, &pending_monitors, false, now).await?,
     );
     snapshot.incidents.extend(reloaded);
     Ok(())

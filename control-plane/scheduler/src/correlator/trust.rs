@@ -140,7 +140,7 @@ pub(super) async fn write_incidents(
         let id = fault.id.clone();
         let subject = Subject { kind, name: changes.subject_name(&id), id };
         let condition = |_: Option<&_>| changes.opening_condition(fault, group_wait, now);
-        let evidence = build_evidence(changes, (kind, &fault.id), "lost", &json!(fault));
+        let evidence = build_evidence(changes, kind, &fault.id, "lost", &json!(fault));
         let (change, _) =
             incidents::apply_condition(tx, organisation_id, &subject, condition, evidence, now)
                 .await?;
@@ -155,7 +155,7 @@ pub(super) async fn write_incidents(
         let condition =
             |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open, now);
         let evidence =
-            build_evidence(changes, (*kind, id), "regained", &json!({ "subject": kind, "id": id }));
+            build_evidence(changes, *kind, id, "regained", &json!({ "subject": kind, "id": id }));
         let (change, _) =
             incidents::apply_condition(tx, organisation_id, &subject, condition, evidence, now)
                 .await?;
@@ -168,7 +168,7 @@ pub(super) async fn write_incidents(
 /// inputs and the resulting decision.
 fn build_evidence(
     changes: &TrustChanges,
-    (kind, id): (SubjectKind, &str),
+    kind: SubjectKind, id: &str,
     decision_key: &str,
     decision: &Value,
 ) -> Value {

@@ -268,7 +268,7 @@ impl PlanContext {
         let Some((incident, open)) = existing else { return Ok(false) };
         let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };
         let condition =
-            fleet::resolve_offline_agent(&self.input, (agent, &subject.name), &open, self.now);
+            fleet::resolve_offline_agent(&self.input, agent, &subject.name, &open, self.now);
         self.update_incident(tx, &subject, |_| Some(condition), json!({ "online": agent })).await
     }
 

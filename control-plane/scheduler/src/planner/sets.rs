@@ -92,7 +92,7 @@ impl Signer<'_> {
         let is_stored =
             assignments::update_set(tx, keys, organisation_id, &agent.id, &head, changed).await?;
         let trusted = &agent.trusted_keys;
-        assignments::record_signing_keys(tx, (organisation_id, &agent.id), &active_keys, trusted)
+        assignments::record_signing_keys(tx, organisation_id, &agent.id, &active_keys, trusted)
             .await?;
         Ok(is_stored)
     }

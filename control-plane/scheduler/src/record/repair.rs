@@ -36,7 +36,7 @@ impl<'a> IncidentRepairer<'a> {
         let ComputedSegment { window, outages, failures, .. } = self.computed;
         let cause = self.claim.mark.cause;
         let mut planned: Vec<IncidentRepair<'a>> =
-            end_time_repairs((failures, outages), existing, window, cause);
+            end_time_repairs(failures, outages, existing, window, cause);
         planned.extend(plan_repairs(outages, existing, window, cause));
         planned
     }
@@ -52,10 +52,10 @@ impl<'a> IncidentRepairer<'a> {
                     self.add_missed_incident(tx, outage).await?
                 }
                 IncidentRepair::Split { recovered_at, end, next } => {
-                    self.split_incident(tx, (recovered_at, end), next).await?
+                    self.split_incident(tx, recovered_at, end, next).await?
                 }
                 IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } => {
-                    self.correct_span(tx, incident_id, (started_at, recovered_at)).await?;
+                    self.correct_span(tx, incident_id, started_at, recovered_at).await?;
                 }
             }
         }
@@ -74,7 +74,7 @@ impl<'a> IncidentRepairer<'a> {
                     .iter()
                     .any(|incident| incident.id == incident_id && incident.ended_at.is_some())
             {
-                self.correct_span(tx, incident_id, (started_at, recovered_at)).await?;
+                self.correct_span(tx, incident_id, started_at, recovered_at).await?;
             }
         }
         Ok(())
@@ -84,7 +84,7 @@ impl<'a> IncidentRepairer<'a> {
         &self,
         tx: &mut Tx,
         id: IncidentId,
-        (started_at, recovered_at): (Option<Timestamp>, Option<Timestamp>),
+        started_at: Option<Timestamp>, recovered_at: Option<Timestamp>,
     ) -> Result<(), StoreError> {
         let ClaimedMark { organisation_id, mark, .. } = *self.claim;
         let Some(incident) = self.stored_incidents.get(&id) else { return Ok(()) };
@@ -100,7 +100,7 @@ impl<'a> IncidentRepairer<'a> {
         let all_regions_up =
             outages.any(|outage| outage.ended_at == recovered_at && outage.all_up_at.is_some());
         let Some(mut span) =
-            correct_span(incident, (started_at, recovered_at), all_regions_up, delay)
+            correct_span(incident, started_at, recovered_at, all_regions_up, delay)
         else {
             return Ok(());
         };
@@ -145,9 +145,9 @@ impl<'a> IncidentRepairer<'a> {
         };
 
         let id =
-            self.store_change(tx, (Track::Verdict, None), (opened, json!(input)), ended_at).await?;
+            self.store_change(tx, Track::Verdict, None, opened, json!(input), ended_at).await?;
         let incident = incidents::get(tx, self.claim.organisation_id, id).await?;
-        self.store_change(tx, (Track::Verdict, incident), (resolved, history_evidence()), ended_at)
+        self.store_change(tx, Track::Verdict, incident, resolved, history_evidence(), ended_at)
             .await
             .map(drop)
     }
@@ -157,7 +157,7 @@ impl<'a> IncidentRepairer<'a> {
     async fn split_incident(
         &mut self,
         tx: &mut Tx,
-        (recovered_at, end): (Timestamp, ResolutionOutcome),
+        recovered_at: Timestamp, end: ResolutionOutcome,
         next: &Outage,
     ) -> Result<(), StoreError> {
         let ClaimedMark { organisation_id, monitor_id, .. } = *self.claim;
@@ -168,7 +168,7 @@ impl<'a> IncidentRepairer<'a> {
             open_retroactively(spec, &next.worst, next.started_at, self.group_wait, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
         let Some(resolved) =
-            resolve_retroactively(spec, &open, (&(recovered_at..next.started_at), end), self.now)
+            resolve_retroactively(spec, &open, &(recovered_at..next.started_at), end, self.now)
         else {
             return Ok(());
         };
@@ -176,20 +176,20 @@ impl<'a> IncidentRepairer<'a> {
         let track = incident.track;
         self.store_change(
             tx,
-            (track, Some(incident)),
-            (resolved, history_evidence()),
+            track, Some(incident),
+            resolved, history_evidence(),
             Some(recovered_at),
         )
         .await?;
-        self.store_change(tx, (track, None), (opened, json!(input)), None).await.map(drop)
+        self.store_change(tx, track, None, opened, json!(input), None).await.map(drop)
     }
 
     /// Stores an incident change with its evidence, and returns the incident's ID.
     async fn store_change(
         &mut self,
         tx: &mut Tx,
-        (track, incident): (Track, Option<Incident>),
-        (change, evidence): (Change, Value),
+        track: Track, incident: Option<Incident>,
+        change: Change, evidence: Value,
         recovered_at: Option<Timestamp>,
     ) -> Result<IncidentId, StoreError> {
         let id = self.claim.monitor_id.to_string();

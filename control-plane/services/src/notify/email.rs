@@ -110,7 +110,7 @@ impl EmailSender {
             Err(error) => return failed(format!("no access token for the mail server: {error}")),
         };
         let result =
-            session::send(&self.connector, (&self.server, login), &message, progress).await;
+            session::send(&self.connector, &self.server, login, &message, progress).await;
 
         // Discard the cached OAuth token after a failure, in case it was revoked.
         if result != AttemptResult::Accepted

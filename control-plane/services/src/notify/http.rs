@@ -119,7 +119,7 @@ async fn round_trip(
         progress.mark_sent();
         match connection.send(&url, request.clone()).await {
             Ok(response) => {
-                return Ok(read_and_release(response, channel, connection, (pool, origin)).await);
+                return Ok(read_and_release(response, channel, connection, pool, origin).await);
             }
             // The receiver may have just closed the pooled connection, so resend the message with
             // the same ID on a new connection.
@@ -138,7 +138,7 @@ async fn round_trip(
     let response = connection.send(&url, request).await;
     let response = response
         .map_err(|error| AttemptResult::Unknown { error: format!("no answer: {error}") })?;
-    Ok(read_and_release(response, channel, connection, (pool, origin)).await)
+    Ok(read_and_release(response, channel, connection, pool, origin).await)
 }
 
 /// Reads the response, and returns the connection to the pool if the body was fully read.
@@ -146,7 +146,7 @@ async fn read_and_release(
     response: http::Response<Incoming>,
     channel: &DecryptedChannel,
     connection: HttpConnection,
-    (pool, origin): (&ConnectionPool, String),
+    pool: &ConnectionPool, origin: String,
 ) -> HttpResponse {
     let (parsed, is_complete) =
         read_response(response, &channel.config, connection.may_show_response).await;

@@ -22,7 +22,7 @@ use std::ops::Range;
 pub async fn load_history(
     store: &Store,
     organisation: OrganisationId,
-    (spec, members): (&ObjectiveSpec, &[SelectedMonitor<'_>]),
+    spec: &ObjectiveSpec, members: &[SelectedMonitor<'_>],
     range: &Range<Timestamp>,
     mut audience: Option<&mut Audience<'_>>,
 ) -> Result<ObjectiveHistory, StoreError> {

@@ -128,7 +128,7 @@ impl<'a> ReportBuilder<'a> {
         let monitor_outages = list_outages(&monitor.history, &monitor.incidents, times);
         self.outage_count += monitor_outages.len();
         let listed = monitor_outages.iter().take(MAX_REPORT_OUTAGES - self.outages.len());
-        self.outages.extend(listed.map(|outage| ReportOutage::new((monitor_index, name), outage)));
+        self.outages.extend(listed.map(|outage| ReportOutage::new(monitor_index, name, outage)));
 
         for correction in &monitor.history.corrections {
             if times.iter().any(|time| !intersection(time, &correction.time).is_empty()) {

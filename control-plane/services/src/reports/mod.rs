@@ -139,7 +139,7 @@ pub fn build<'a>(
         let mut report = builder.finish(name, now);
         report.checks_until = checks_until.map(ApiTimestamp::from);
         report.objectives =
-            evaluate_objectives(store, organisation, (&known_monitors, &members), period).await?;
+            evaluate_objectives(store, organisation, &known_monitors, &members, period).await?;
         if request.is_public {
             public::redact(&mut report);
         }
@@ -153,7 +153,7 @@ pub fn build<'a>(
 async fn evaluate_objectives(
     store: &Store,
     organisation: OrganisationId,
-    (known_monitors, report_members): (&[KnownMonitor], &[SelectedMonitor<'_>]),
+    known_monitors: &[KnownMonitor], report_members: &[SelectedMonitor<'_>],
     period: &Range<Timestamp>,
 ) -> Result<Vec<ReportObjective>, StoreError> {
     let members_by_id =
@@ -173,7 +173,7 @@ async fn evaluate_objectives(
         }
 
         let history =
-            objectives::load_history(store, organisation, (&spec, &members), period, None).await?;
+            objectives::load_history(store, organisation, &spec, &members, period, None).await?;
         let budget = Budget::from_timeline(&history.corrected, spec.target, period, period.end);
         if budget.time.known_time() == TimeDelta::ZERO
             && !members.iter().any(|member| member.monitor.existed_before(period.end))

@@ -125,7 +125,7 @@ pub(super) struct ReportOutage {
 
 impl ReportOutage {
     pub(super) fn new(
-        (monitor_index, monitor): (usize, &str),
+        monitor_index: usize, monitor: &str,
         outage: &ReportedOutage<'_>,
     ) -> Self {
         Self {

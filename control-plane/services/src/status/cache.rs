@@ -43,7 +43,7 @@ impl RenderedPage {
     ) -> Self {
         let bodies = PageFormat::ALL.map(|(format, _, _)| match format {
             PageFormat::Html => {
-                html::render_page(&page, (status, &response_times.by_component), public_url)
+                html::render_page(&page, status, &response_times.by_component, public_url)
             }
             PageFormat::Json => feed::json(status, &response_times.by_component),
             PageFormat::Atom => feed::atom(&page.url(public_url), status),

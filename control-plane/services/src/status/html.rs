@@ -19,7 +19,7 @@ pub(super) fn render_timestamp(time: Timestamp, format: &str) -> Markup {
 
 pub(super) fn render_page(
     page: &StatusPage,
-    (status, times): (&PageSnapshot, &ResponseTimes),
+    status: &PageSnapshot, times: &ResponseTimes,
     public_url: &str,
 ) -> String {
     let name = &page.name;

@@ -26,7 +26,7 @@ pub(super) async fn published_page(
     let Some((organisation, stored)) = status_pages::find_published(&mut tx, name).await? else {
         return Ok(None);
     };
-    let status = current_status(&mut tx, organisation, (&stored.page, Some(stored.id))).await?;
+    let status = current_status(&mut tx, organisation, &stored.page, Some(stored.id)).await?;
     Ok(Some((organisation, stored, status)))
 }
 
@@ -73,7 +73,7 @@ pub(super) async fn response_times(
 pub(super) async fn current_status(
     tx: &mut Tx,
     organisation: OrganisationId,
-    (page, page_id): (&StatusPage, Option<StatusPageId>),
+    page: &StatusPage, page_id: Option<StatusPageId>,
 ) -> Result<PageSnapshot, StoreError> {
     let now = tx.now().await?;
     let range = now - HISTORY_DAYS * DAY..now;

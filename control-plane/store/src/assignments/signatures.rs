@@ -11,7 +11,7 @@ use hyperverge_control_core::ids::OrganisationId;
 /// from which the signing key was chosen.
 pub async fn record_signing_keys(
     tx: &mut Tx,
-    (organisation_id, agent_id): (OrganisationId, &str),
+    organisation_id: OrganisationId, agent_id: &str,
     active: &Fingerprints,
     trusted: &Fingerprints,
 ) -> Result<(), StoreError> {

@@ -48,7 +48,7 @@ pub async fn find_evidence(
     let end = ended_at.to_micros();
 
     let mut failures =
-        load_boundary_failures(tx, &all_series, incident.verdict, (start, end)).await?;
+        load_boundary_failures(tx, &all_series, incident.verdict, start, end).await?;
     // Sort so that the most representative failure is last.
     failures.sort_by_key(|result| {
         let is_failure = result.outcome == i64::from(Outcome::Fail as i32);
@@ -81,7 +81,7 @@ async fn load_boundary_failures(
     tx: &mut Tx,
     all_series: &[Series],
     verdict: Verdict,
-    (start, end): (TimestampMicros, TimestampMicros),
+    start: TimestampMicros, end: TimestampMicros,
 ) -> Result<Vec<StoredResult>, StoreError> {
     let degraded = matches!(verdict, Verdict::Up | Verdict::Degraded).then_some(Outcome::Degraded);
     let outcomes = OutcomeSet::new(degraded.into_iter().chain([Outcome::Fail]));

@@ -91,7 +91,7 @@ impl LaggingMonitors {
     pub fn display_verdict(
         &self,
         monitor_id: MonitorId,
-        (verdict, since): (Verdict, Timestamp),
+        verdict: Verdict, since: Timestamp,
     ) -> (Verdict, Timestamp) {
         match self.since.get(&monitor_id) {
             Some(lag_start) if verdict == Verdict::Up => (Verdict::Unknown, since.max(*lag_start)),
@@ -110,7 +110,7 @@ pub async fn load_display_verdicts(
     let lagging = LaggingMonitors::load(tx, organisation_id, Some(monitor_ids)).await?;
     let mut states = load_verdicts(tx, organisation_id, monitor_ids.to_vec()).await?;
     for (id, state) in &mut states {
-        (state.verdict, state.since) = lagging.display_verdict(*id, (state.verdict, state.since));
+        (state.verdict, state.since) = lagging.display_verdict(*id, state.verdict, state.since);
     }
     Ok(states)
 }
@@ -125,7 +125,7 @@ pub async fn apply_display_verdicts(
     let lagging = LaggingMonitors::load(tx, organisation_id, Some(&ids)).await?;
     for monitor in monitors.iter_mut().filter(|monitor| monitor.verdict == Verdict::Up.as_str()) {
         lagging
-            .display_verdict(monitor.id, (Verdict::Up, Timestamp::UNIX_EPOCH))
+            .display_verdict(monitor.id, Verdict::Up, Timestamp::UNIX_EPOCH)
             .0
             .as_str()
             .clone_into(&mut monitor.verdict);

@@ -38,7 +38,7 @@ pub async fn load_fingerprints(
     let to_fingerprint =
         |(verdict, scope, since, id): (Verdict, Option<Scope>, Timestamp, MonitorId)| {
             let revision = *revisions.get(&id)?;
-            let (verdict, since) = lagging.display_verdict(id, (verdict, since));
+            let (verdict, since) = lagging.display_verdict(id, verdict, since);
             Some((id, MonitorFingerprint { revision, verdict, scope, since }))
         };
     let verdicts = fetch_json_rows(tx, select_verdicts, params![organisation_id]).await?;

@@ -97,7 +97,7 @@ impl Disk {
             undated: draft.undated,
             redacted: true,
         };
-        self.store_batch((lane, number), Arc::new(batch), bytes as u64, complete_through, context);
+        self.store_batch(lane, number, Arc::new(batch), bytes as u64, complete_through, context);
         (Some((lane, number)), Vec::new())
     }
 
@@ -107,7 +107,7 @@ impl Disk {
     /// separately because the batch itself may omit it while other batches are pending.
     fn store_batch(
         &mut self,
-        (lane, number): (Lane, u64),
+        lane: Lane, number: u64,
         batch: Arc<ResultBatch>,
         bytes: u64,
         complete_through_ms: Option<i64>,

@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// notification delay in milliseconds.
 pub(super) fn reconcile(
     db: &mut Database,
-    (topology, recipients): (&Topology, &RecipientResolver),
-    (incidents, delays): (BTreeSet<IncidentId>, &BTreeMap<IncidentId, i64>),
+    topology: &Topology, recipients: &RecipientResolver,
+    incidents: BTreeSet<IncidentId>, delays: &BTreeMap<IncidentId, i64>,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {

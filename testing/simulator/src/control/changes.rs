@@ -17,7 +17,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 pub(super) fn update_monitor(
     db: &mut Database,
     topology: &Topology,
-    (monitor, new_spec): (MonitorIndex, Option<&MonitorSpec>),
+    monitor: MonitorIndex, new_spec: Option<&MonitorSpec>,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
@@ -40,7 +40,7 @@ pub(super) fn update_monitor(
         Some(new_spec) => ClosureReason::from_spec_change(old_spec, new_spec),
     };
     if let Some(ending) = ending {
-        reset_monitor(db, topology, (monitor, ending), events, now);
+        reset_monitor(db, topology, monitor, ending, events, now);
     }
     if new_spec.is_none() {
         db.monitor_states.remove(&monitor);
@@ -52,7 +52,7 @@ pub(super) fn update_monitor(
 fn reset_monitor(
     db: &mut Database,
     topology: &Topology,
-    (monitor, ending): (MonitorIndex, ClosureReason),
+    monitor: MonitorIndex, ending: ClosureReason,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {

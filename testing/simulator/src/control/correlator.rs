@@ -57,5 +57,5 @@ pub(super) fn run_once(
         .chain(changes.to_reconcile.values().flatten().map(|id| uuid_to_number(*id)))
         .collect();
     let delays = apply::apply(db, changes, events, now);
-    alerts::reconcile(db, (topology, recipients), (to_reconcile, &delays), events, now);
+    alerts::reconcile(db, topology, recipients, to_reconcile, &delays, events, now);
 }

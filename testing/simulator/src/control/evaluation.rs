@@ -95,7 +95,7 @@ pub(super) fn load_monitor(
     let last_edit =
         db.revisions.get(&(monitor, config.revision)).filter(|revision| revision.number > 1);
     let mut regions: Vec<MonitorRegion> = regions
-        .map(|(region, no_vote)| load_region(db, topology, (monitor, *region), no_vote))
+        .map(|(region, no_vote)| load_region(db, topology, monitor, *region, no_vote))
         .collect();
     let recent_checks = db.recent_checks.get(&monitor).cloned().unwrap_or_default();
     recent_checks.apply_to(&mut regions);
@@ -113,7 +113,7 @@ pub(super) fn load_monitor(
 fn load_region(
     db: &Database,
     topology: &Topology,
-    (monitor, region): (MonitorIndex, RegionIndex),
+    monitor: MonitorIndex, region: RegionIndex,
     vote_exclusion: Option<VoteExclusion>,
 ) -> MonitorRegion {
     let revision = topology.monitors[monitor].revision;

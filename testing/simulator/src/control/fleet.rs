@@ -96,14 +96,14 @@ pub(super) fn update_liveness(
         apply_condition(db, (SubjectKind::Region, index), recovery, events, now);
     }
 
-    update_long_offline_incidents(db, topology, (&input, &plan), events, now);
+    update_long_offline_incidents(db, topology, &input, &plan, events, now);
 }
 
 /// Updates the global incidents for regions and agents that have been offline for several minutes.
 fn update_long_offline_incidents(
     db: &mut Database,
     topology: &Topology,
-    (input, plan): (&liveness::Input, &liveness::Plan),
+    input: &liveness::Input, plan: &liveness::Plan,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
@@ -136,7 +136,7 @@ fn update_long_offline_incidents(
     for name in &plan.back_online {
         let Some(agent) = agent_index(name) else { continue };
         let recovery = |open: Option<&OpenIncident>| {
-            Some(fleet::resolve_offline_agent(input, (name, name), open?, now))
+            Some(fleet::resolve_offline_agent(input, name, name, open?, now))
         };
         apply_condition(db, (SubjectKind::Agent, agent), recovery, events, now);
     }

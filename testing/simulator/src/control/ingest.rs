@@ -167,14 +167,14 @@ fn store_rows(
             to_stored_result(monitor, agent, region, &row, outcome, !batch.undated),
             report.clone(),
         ));
-        reports.add((monitor, region, row.revision), agent, report);
+        reports.add(monitor, region, row.revision, agent, report);
     }
 
     for missed in &batch.missed {
         let validated = validator.validate_missed(missed).ok();
         match validated.and_then(|valid| Some((monitor_index(&valid.range.monitor_id)?, valid))) {
             Some((monitor, valid)) => {
-                reports.add((monitor, region, valid.range.revision), agent, valid.report);
+                reports.add(monitor, region, valid.range.revision, agent, valid.report);
             }
             None => counts.count_rejected(topology, &missed.monitor_id, missed.revision),
         }

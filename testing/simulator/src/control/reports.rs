@@ -28,7 +28,7 @@ impl PendingReports {
     /// Queues a report for evaluation. `report` is `None` if the result has no reliable timestamp.
     pub(super) fn add(
         &mut self,
-        (monitor, region, revision): (MonitorIndex, RegionIndex, i64),
+        monitor: MonitorIndex, region: RegionIndex, revision: i64,
         agent: AgentIndex,
         report: Option<SlotReport>,
     ) {

@@ -51,7 +51,7 @@ enum LastSearch {
 
 impl Probe for SshProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let server = Server::new(context, spec, (&spec.target, ssh::PORT), Security::None, None)?;
+        let server = Server::new(context, spec, &spec.target, ssh::PORT, Security::None, None)?;
         Ok(Self {
             server,
             expected_fingerprints: spec.ssh.host_keys.clone(),

@@ -61,7 +61,7 @@ impl Probe for WebsocketProbe {
             if url.scheme() == "https" { (Security::Tls, 443) } else { (Security::None, 80) };
         let authority = &url[Position::BeforeHost..Position::AfterPort];
         Ok(Self {
-            server: Server::new(context, spec, (authority, port), security, None)?,
+            server: Server::new(context, spec, authority, port, security, None)?,
             websocket: Websocket::new(context, spec, &url),
             credentials: Credentials::new(context, spec)?,
             url,

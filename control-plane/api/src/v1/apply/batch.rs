@@ -61,7 +61,7 @@ impl<'a> Batch<'a> {
         let resources = (kind.as_ref(), ids.into_values().collect());
         let owner = self.owner();
         let owned_ids =
-            sources::find_unchanged(tx, caller.organisation, resources, (&owner, &options.paths))
+            sources::find_unchanged(tx, caller.organisation, resources, &owner, &options.paths)
                 .await?;
         let revisions = monitors::revisions_by_name(tx, caller.organisation, owned_ids).await?;
         self.prefetched
@@ -118,7 +118,7 @@ impl<'a> Batch<'a> {
         self.pending_bytes = 0;
         let resources = (ResourceKind::Monitor.as_ref(), &*ids);
         let owner = self.owner();
-        Ok(sources::set_owner(tx, caller.organisation, resources, (&owner, &options.paths)).await?)
+        Ok(sources::set_owner(tx, caller.organisation, resources, &owner, &options.paths).await?)
     }
 
     fn owner(&self) -> Owner {

@@ -121,7 +121,7 @@ impl ResourceKind {
         let ApplyContext { api, caller, secret_values, .. } = ctx;
         match self {
             Self::Secret => {
-                Secrets::upsert(tx, api, caller, body, (existing.map(Id::from_uuid), secret_values))
+                Secrets::upsert(tx, api, caller, body, existing.map(Id::from_uuid), secret_values)
                     .await
             }
             Self::Channel => {
@@ -135,12 +135,12 @@ impl ResourceKind {
                 MaintenanceWindows::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
             }
             Self::Objective => {
-                definitions::put::<_, Objective>((tx, caller), body, existing.map(Id::from_uuid))
+                definitions::put::<_, Objective>(tx, caller, body, existing.map(Id::from_uuid))
                     .await
             }
             Self::ReportSchedule => {
                 definitions::put::<_, ReportSchedule>(
-                    (tx, caller),
+                    tx, caller,
                     body,
                     existing.map(Id::from_uuid),
                 )

@@ -67,7 +67,7 @@ pub(super) async fn upsert(
         tx,
         caller.organisation,
         (kind.as_ref(), &[id]),
-        (&new_owner, &options.paths),
+        &new_owner, &options.paths,
     )
     .await?;
 

@@ -62,7 +62,7 @@ pub(super) async fn prune(
 
         match kind.delete(tx, caller, id).await {
             Ok(name) => {
-                sources::delete(tx, organisation, (kind.as_ref(), vec![id])).await?;
+                sources::delete(tx, organisation, kind.as_ref(), vec![id]).await?;
                 if let Some(name) = name {
                     let warnings = Vec::from_iter(unread_path_warning(&paths, &options.paths));
                     response.add_pruned(kind, name, warnings)?;
@@ -107,7 +107,7 @@ async fn prune_monitors(
         let warnings = warnings.chain(unread_path_warning(&paths[&id], &options.paths)).collect();
         response.add_pruned(kind, name, warnings)?;
     }
-    Ok(sources::delete(tx, caller.organisation, (kind.as_ref(), ids)).await?)
+    Ok(sources::delete(tx, caller.organisation, kind.as_ref(), ids).await?)
 }
 
 /// Returns a warning if a resource was applied from a path that this request did not read.

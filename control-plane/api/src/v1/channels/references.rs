@@ -107,7 +107,7 @@ pub(super) async fn propagate_rename(
     let organisation = channel.organisation_id;
     let to = channel.name.as_str();
     let referrers = ChannelReferences::load(ctx.tx, organisation, from).await?;
-    rename_in_monitors(ctx, keys, &referrers.monitors, NOTIFY_FIELD, (from, to)).await?;
+    rename_in_monitors(ctx, keys, &referrers.monitors, NOTIFY_FIELD, from, to).await?;
 
     for (id, _) in referrers.routes {
         let Some(before) = ROUTES.lock(ctx.tx, organisation, id).await? else { continue };

@@ -34,5 +34,5 @@ pub(super) async fn encrypt_config(
     }
     let resolved = resolve_channel_secrets(config, &secrets).map_err(Problem::invalid)?;
     uses::replace(tx, organisation, id, &ids).await?;
-    Ok(encrypt_resolved_config(keys, (organisation, id), config, &resolved)?)
+    Ok(encrypt_resolved_config(keys, organisation, id, config, &resolved)?)
 }

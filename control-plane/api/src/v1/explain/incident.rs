@@ -78,7 +78,7 @@ pub(super) async fn explain(
     Ok(Json(types::IncidentExplanation {
         left_out: truncation_notes(&incident, &events, &deliveries, &confirmation),
         summary: retention_notice.unwrap_or_else(|| {
-            build_summary(&incident, &events, &intents, (&deliveries, &channels), group.as_ref())
+            build_summary(&incident, &events, &intents, &deliveries, &channels, group.as_ref())
         }),
         decisions: events.into_iter().map(|event| explain_decision(event, &incident)).collect(),
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
@@ -281,7 +281,7 @@ fn build_summary(
     incident: &Incident,
     events: &[Event],
     intents: &[StoredIntent],
-    (deliveries, channels): (&[IncidentDelivery], &[Channel]),
+    deliveries: &[IncidentDelivery], channels: &[Channel],
     group: Option<&types::ExplainedGroup>,
 ) -> String {
     let notices: Vec<NoticeStatus<'_>> = deliveries

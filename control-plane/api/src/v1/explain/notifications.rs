@@ -81,7 +81,7 @@ pub(super) async fn load_snapshot(
     };
 
     let notification_state =
-        notification_state_at(&events, &intents, (&deliveries, &channels, group.as_ref()), at);
+        notification_state_at(&events, &intents, &deliveries, &channels, group.as_ref(), at);
     let last_decision = events.iter().rev().find_map(|event| {
         stored_planner_input(&event.evidence).map(|input| (event.at, input.evaluation))
     });
@@ -99,11 +99,7 @@ pub(super) async fn load_snapshot(
 fn notification_state_at(
     events: &[Event],
     intents: &[StoredIntent],
-    (deliveries, channels, group): (
-        &[IncidentDelivery],
-        &[Channel],
-        Option<&types::ExplainedGroup>,
-    ),
+    deliveries: &[IncidentDelivery], channels: &[Channel], group: Option<&types::ExplainedGroup>,
     at: Timestamp,
 ) -> OwnedNotificationState {
     let queued = || deliveries.iter().filter(|entry| announces_opening(&entry.delivery.notice));

@@ -84,7 +84,7 @@ pub(super) async fn lanes(
     let to = incident.resolved_at.map_or(now, |at| now.min(at + MARGIN));
     let regions = match incident.monitor_id() {
         Some(monitor_id) => {
-            load_region_timelines(&mut tx, organisation, monitor_id, (from, to)).await?
+            load_region_timelines(&mut tx, organisation, monitor_id, from, to).await?
         }
         None => Vec::new(),
     };
@@ -101,7 +101,7 @@ async fn load_region_timelines(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitor_id: MonitorId,
-    (from, to): (Timestamp, Timestamp),
+    from: Timestamp, to: Timestamp,
 ) -> Result<Vec<RegionTimelineView>, Problem> {
     let specs = monitors::latest_specs(tx, organisation, vec![monitor_id]).await?;
     let max_gap_ms = specs
@@ -120,7 +120,7 @@ async fn load_region_timelines(
         )
         .await?;
         if !checks.is_empty() {
-            let spans = build_state_spans(checks, max_gap_ms, (from, to))
+            let spans = build_state_spans(checks, max_gap_ms, from, to)
                 .into_iter()
                 .map(StateSpanView::from);
             regions.push(RegionTimelineView { region: series.region, spans: spans.collect() });

@@ -84,7 +84,7 @@ impl ManagedResource for MaintenanceWindows {
             Ok(Draft { value: NewSuppression { text: name.clone(), ..new }, problems: Vec::new() })
         };
         let outcome = resource::upsert::<types::MaintenanceWindow>(
-            (tx, caller),
+            tx, caller,
             name.clone(),
             matching,
             (new_draft, |_| change),

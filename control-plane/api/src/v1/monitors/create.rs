@@ -128,7 +128,7 @@ pub(super) async fn insert_prepared(
     for &(id, spec) in specs {
         heartbeat::init_state(tx, api, (organisation, id), spec, now).await?;
         if !spec.agree.is_empty() {
-            comparisons::set_enabled(tx, (organisation, id), true).await?;
+            comparisons::set_enabled(tx, organisation, id, true).await?;
         }
     }
     Ok(())

@@ -28,7 +28,7 @@ pub(super) async fn patch(
 ) -> Result<Response, Problem> {
     let (body_revision, patch) = body.parse_update::<Map<String, Value>>(&returned::MONITOR, id)?;
     let Draft { value: patch, problems } = patch;
-    update_monitor(&api, caller, id, (&preconditions, body_revision), |current| {
+    update_monitor(&api, caller, id, &preconditions, body_revision, |current| {
         let mut draft = apply_patch(current, patch)?;
         draft.problems = merge_problems(problems, draft.problems);
         Ok(draft)

@@ -47,7 +47,7 @@ pub(super) async fn put(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let (body_revision, draft) = body.parse_update(&returned::MONITOR, id)?;
-    update_monitor(&api, caller, id, (&preconditions, body_revision), |_| Ok(draft)).await
+    update_monitor(&api, caller, id, &preconditions, body_revision, |_| Ok(draft)).await
 }
 
 /// Updates a monitor by calling `change` on its current specification, in which secrets are
@@ -56,7 +56,7 @@ pub(super) async fn update_monitor(
     api: &Api,
     caller: Caller,
     id: MonitorId,
-    (preconditions, body_revision): (&IfMatch, ClientRevision),
+    preconditions: &IfMatch, body_revision: ClientRevision,
     change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
 ) -> Result<Response, Problem> {
     let organisation = caller.organisation;
@@ -138,7 +138,7 @@ pub(super) async fn update_locked(
         rename.update_references(&mut Context { tx, caller, now }, keys).await?;
     }
     heartbeat::init_state(tx, api, (organisation, id), &spec, now).await?;
-    comparisons::set_enabled(tx, (organisation, id), !spec.agree.is_empty()).await?;
+    comparisons::set_enabled(tx, organisation, id, !spec.agree.is_empty()).await?;
     let monitor =
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
 

@@ -21,7 +21,7 @@ pub(in crate::v1) async fn rename_in_monitors(
     keys: &Keys,
     referrers: &[(MonitorId, String)],
     (audit_field, names_mut): NameListField,
-    (from, to): (&str, &str),
+    from: &str, to: &str,
 ) -> Result<(), Problem> {
     let organisation = ctx.caller.organisation;
     let ids: Vec<MonitorId> = referrers.iter().map(|(id, _)| *id).collect();

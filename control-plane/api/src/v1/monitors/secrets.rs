@@ -29,7 +29,7 @@ pub(super) async fn resolve(
     spec: &MonitorSpec,
     stored: Option<(MonitorId, &MonitorSpec)>,
 ) -> Result<ResolvedSpec, Problem> {
-    resolve_with_overrides(tx, api, caller, spec, (stored, &NamedSecrets::new())).await
+    resolve_with_overrides(tx, api, caller, spec, stored, &NamedSecrets::new()).await
 }
 
 /// Like [`resolve`], but secrets in `overrides` take precedence over stored secrets.
@@ -38,7 +38,7 @@ pub(super) async fn resolve_with_overrides(
     api: &Api,
     caller: Caller,
     spec: &MonitorSpec,
-    (stored, overrides): (Option<(MonitorId, &MonitorSpec)>, &NamedSecrets),
+    stored: Option<(MonitorId, &MonitorSpec)>, overrides: &NamedSecrets,
 ) -> Result<ResolvedSpec, Problem> {
     let previous_references = stored.map(|(id, spec)| (id, monitor_references(spec)));
     let (overridden, stored_references) =

@@ -32,7 +32,7 @@ pub(super) async fn change(
 
     ensure_not_last_owner(&mut tx, &user).await?;
     access::change_role(&mut tx, &user, role).await?;
-    identities::mark_role_set_by_admin(&mut tx, (user.organisation, id)).await?;
+    identities::mark_role_set_by_admin(&mut tx, user.organisation, id).await?;
     if role == Role::Owner {
         // Lift any SSO suspension. Owners can't be suspended, so that someone always has access.
         access::resume(&mut tx, &user).await?;

@@ -49,7 +49,7 @@ pub(super) async fn unlink(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let user = load_other_managed_user(&mut tx, &caller, id).await?;
-    if !identities::delete(&mut tx, (user.organisation, id)).await? {
+    if !identities::delete(&mut tx, user.organisation, id).await? {
         return Err(Problem::conflict("this person is not linked to a sign-in provider"));
     }
     access::end_sessions(&mut tx, &user, None).await?;

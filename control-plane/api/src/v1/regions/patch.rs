@@ -63,13 +63,13 @@ pub(super) async fn patch(
             &api.shared.keys,
             &referrers,
             REGIONS_FIELD,
-            (&before.name, &after.name),
+            &before.name, &after.name,
         )
         .await?;
         crate::v1::status_pages::propagate_region_rename(
             &mut tx,
             caller,
-            (&before.name, &after.name),
+            &before.name, &after.name,
         )
         .await?;
         regions::rename(&mut tx, organisation, &before, &after.name, now).await?;

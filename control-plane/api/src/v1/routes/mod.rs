@@ -302,7 +302,7 @@ impl ManagedResource for Routes {
         let change_body = JsonBody(desired.to_string().into());
         let parse_new = || body.parse_create(&returned::ROUTE);
         let parse_change = |id| Ok(change_body.parse_update(&returned::ROUTE, id)?.1);
-        resource::upsert::<types::Route>((tx, caller), name, existing, (parse_new, parse_change))
+        resource::upsert::<types::Route>(tx, caller, name, existing, (parse_new, parse_change))
             .await
     }
 

@@ -25,7 +25,7 @@ impl Secrets {
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        (existing_id, values): (Option<SecretId>, &SourceValues),
+        existing_id: Option<SecretId>, values: &SourceValues,
     ) -> Result<UpsertOutcome, Problem> {
         let organisation = caller.organisation;
         let draft = body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?;

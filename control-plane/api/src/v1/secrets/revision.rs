@@ -69,7 +69,7 @@ pub(super) async fn update_locked(
         return Err(forbidden());
     }
 
-    let mut row = apply_change(api, organisation, before.clone(), change, (values, now))?;
+    let mut row = apply_change(api, organisation, before.clone(), change, values, now)?;
     if caller.role < Role::Admin && (&row.name, &row.hosts) != (&before.name, &before.hosts) {
         return Err(forbidden());
     }
@@ -133,7 +133,7 @@ pub(super) fn apply_change(
     organisation: OrganisationId,
     mut row: StoredSecret,
     draft: Draft<SecretChange>,
-    (values, now): (&SourceValues, Timestamp),
+    values: &SourceValues, now: Timestamp,
 ) -> Result<StoredSecret, Problem> {
     let change = &draft.value;
     let mut problems = Vec::new();

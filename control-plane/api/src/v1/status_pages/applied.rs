@@ -53,7 +53,7 @@ impl ManagedResource for StatusPages {
         let Some(row) = existing else {
             let new = parse_new_page(api, &body).await;
             let parsers = (|| new, |_| Err(Problem::not_found("status page")));
-            return resource::upsert::<types::StatusPage>((tx, caller), name, None, parsers).await;
+            return resource::upsert::<types::StatusPage>(tx, caller, name, None, parsers).await;
         };
 
         let stored_password = row.page.password.as_ref();
@@ -66,7 +66,7 @@ impl ManagedResource for StatusPages {
             parse_page_change(api, &JsonBody(desired.to_string().into()), row.id, stored_password)
                 .await?;
         let parsers = (|| Err(Problem::not_found("status page")), |_| Ok(change.1));
-        resource::upsert::<types::StatusPage>((tx, caller), name, Some(row), parsers).await
+        resource::upsert::<types::StatusPage>(tx, caller, name, Some(row), parsers).await
     }
 
     async fn delete(

@@ -183,7 +183,7 @@ async fn validate_references(
 pub(in crate::v1) async fn propagate_region_rename(
     tx: &mut Tx,
     caller: Caller,
-    (from, to): (&str, &str),
+    from: &str, to: &str,
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
     let now = tx.now().await?;

@@ -39,7 +39,7 @@ impl<'a> Reconciler<'a> {
                 }
             }
             for matched in by_lead.values() {
-                self.apply_route_steps(matched, (route, since), sent, &mut steps);
+                self.apply_route_steps(matched, route, since, sent, &mut steps);
             }
         }
         steps
@@ -48,7 +48,7 @@ impl<'a> Reconciler<'a> {
     fn apply_route_steps(
         &mut self,
         matched: &[&Incident],
-        (route, since): (&Route, Timestamp),
+        route: &Route, since: Timestamp,
         sent: &mut SentAlerts,
         steps: &mut DueSteps,
     ) {

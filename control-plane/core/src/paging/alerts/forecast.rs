@@ -67,7 +67,7 @@ pub fn forecast(
     let has_steps = recipients.routes.iter().any(|route| !route.escalate.is_empty());
     let has_reminders = recipients.channels.values().any(|channel| channel.remind_every.is_some());
     let search = |recipients, is_escalation| {
-        find_next_follow_up(snapshot.clone(), recipients, (&ids, is_escalation), now)
+        find_next_follow_up(snapshot.clone(), recipients, &ids, is_escalation, now)
     };
 
     Forecast {
@@ -92,7 +92,7 @@ pub fn forecast(
 fn find_next_follow_up(
     mut snapshot: AlertSnapshot,
     mut recipients: RecipientResolver,
-    (ids, is_escalation): (&BTreeSet<IncidentId>, bool),
+    ids: &BTreeSet<IncidentId>, is_escalation: bool,
     now: Timestamp,
 ) -> Option<FollowUp> {
     let mut at = now;

@@ -71,7 +71,7 @@ impl<'a> Reconciler<'a> {
                 ..build_notice_group(
                     group,
                     latest_incidents,
-                    (&new_ids, &context_ids),
+                    &new_ids, &context_ids,
                     is_resolution,
                 )
             }
@@ -209,7 +209,7 @@ fn title_and_summary(
 fn build_notice_group(
     group: &StoredGroup,
     mut incidents: Vec<&Incident>,
-    (new_ids, context_ids): (&BTreeSet<IncidentId>, &BTreeSet<IncidentId>),
+    new_ids: &BTreeSet<IncidentId>, context_ids: &BTreeSet<IncidentId>,
     is_resolution: bool,
 ) -> NoticeGroup {
     let (title, summary) = title_and_summary(group, &incidents, is_open);

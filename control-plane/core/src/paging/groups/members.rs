@@ -30,7 +30,7 @@ impl Planner<'_> {
                 _ => lead.pending.first().map_or(0, |intent| intent.event_number),
             };
             let kind = if all_resolved { NoticeKind::Resolved } else { NoticeKind::Opened };
-            self.plan_notification(lead, event, kind, (all_resolved, low_priority), Some(group));
+            self.plan_notification(lead, event, kind, all_resolved, low_priority, Some(group));
         }
 
         // Skip members that were announced individually, because they keep their own alerts.
@@ -119,7 +119,7 @@ impl Planner<'_> {
             });
         }
 
-        self.plan_notification(candidate, event_number, kind, (resolved, low_priority), group);
+        self.plan_notification(candidate, event_number, kind, resolved, low_priority, group);
     }
 
     /// Returns the ungrouped incidents that are suppressed, directly or transitively, because one

@@ -55,7 +55,7 @@ impl<'a> Planner<'a> {
                 }
                 NotificationStep::BelowQuorum => self.discard_outage_intents(candidate),
                 NotificationStep::Suppressed { until, reason, explanation, down_parent } => {
-                    self.suppress(candidate, until, (reason, explanation));
+                    self.suppress(candidate, until, reason, explanation);
                     self.list_in_parent_group(candidate, down_parent);
                 }
                 NotificationStep::Escalate { event_number: event, low_priority: quiet } => {
@@ -63,7 +63,7 @@ impl<'a> Planner<'a> {
                         candidate,
                         event,
                         NoticeKind::Widened,
-                        (false, quiet),
+                        false, quiet,
                         None,
                     );
                 }
@@ -72,7 +72,7 @@ impl<'a> Planner<'a> {
                         candidate,
                         event_number,
                         NoticeKind::Resolved,
-                        (false, low_priority),
+                        false, low_priority,
                         None,
                     );
                 }
@@ -116,7 +116,7 @@ impl<'a> Planner<'a> {
         &mut self,
         candidate: &Candidate,
         until: Timestamp,
-        (reason, explanation): (SuppressionReason, String),
+        reason: SuppressionReason, explanation: String,
     ) {
         let due_intents = candidate.pending.iter().filter(|intent| intent.due_at <= self.now);
         let events = due_intents.map(|intent| intent.event_number).collect();
@@ -139,7 +139,7 @@ impl<'a> Planner<'a> {
         candidate: &Candidate,
         event_number: i64,
         kind: NoticeKind,
-        (opening_included, low_priority): (bool, bool),
+        opening_included: bool, low_priority: bool,
         group: Option<GroupRef>,
     ) {
         let pending_events = candidate.pending.iter().map(|intent| intent.event_number);

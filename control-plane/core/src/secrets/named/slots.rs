@@ -62,7 +62,7 @@ pub(super) fn visit_reference_sites(
     let mut steps = std::mem::take(&mut spec.flow.steps);
     places::visit_sensitive_fields(spec, |field, format, text| {
         let name = field.split_once('.').map_or("", |(_, name)| name).to_owned();
-        reference_site((field, &name), format, text, (&target, &http))
+        reference_site(field, &name, format, text, &target, &http)
             .into_iter()
             .for_each(&mut visitor);
     });
@@ -77,7 +77,7 @@ pub(super) fn visit_reference_sites(
         places::visit_steps(std::slice::from_mut(step), |field, format, text| {
             let name = &field[prefix.len()..];
             let field = format!("flow.steps[{index}].{name}");
-            reference_site((field, name), format, text, (&address, &request))
+            reference_site(field, name, format, text, &address, &request)
                 .into_iter()
                 .for_each(&mut visitor);
         });
@@ -87,7 +87,7 @@ pub(super) fn visit_reference_sites(
     for (index, step) in spec.tcp.steps.iter_mut().enumerate() {
         if let Step::Send(text) = step {
             let field = format!("tcp.steps[{index}].send");
-            reference_site((field, "send"), FieldFormat::Text, text, (&target, &http))
+            reference_site(field, "send", FieldFormat::Text, text, &target, &http)
                 .into_iter()
                 .for_each(&mut visitor);
         }
@@ -97,10 +97,10 @@ pub(super) fn visit_reference_sites(
 /// Creates the `ReferenceSite` for a field, where `name` is its path relative to its parent, such
 /// as `body` for `http.body`. Returns `None` if check results could reveal the field's value.
 fn reference_site<'a>(
-    (field, name): (String, &str),
+    field: String, name: &str,
     format: FieldFormat,
     text: &'a mut String,
-    (address, request): (&str, &HttpOptions),
+    address: &str, request: &HttpOptions,
 ) -> Option<ReferenceSite<'a>> {
     let header = name.strip_prefix("headers.").or_else(|| name.strip_prefix("metadata."));
     // Exclude headers that agents also forward to redirect targets.

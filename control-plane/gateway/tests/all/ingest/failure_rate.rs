@@ -51,7 +51,7 @@ async fn intermittent_failures_open_one_warning_until_recovery() {
         let mut tx = fleet.shared.store.read().await.unwrap();
         let range = Timestamp::from_secs(fleet.slot)..Timestamp::from_secs(fleet.slot + 90);
         let counts =
-            charts::count_checks(&mut tx, (fleet.organisation, monitor), &range, Timestamp::MAX)
+            charts::count_checks(&mut tx, fleet.organisation, monitor, &range, Timestamp::MAX)
                 .await;
         assert_eq!(counts.unwrap(), (270, 60));
     })

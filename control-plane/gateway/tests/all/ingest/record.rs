@@ -25,7 +25,7 @@ use uuid::Uuid;
 /// Checks within `outage` fail.
 pub(super) async fn report(
     fleet: &mut Fleet,
-    (agent, monitor): (usize, MonitorId),
+    agent: usize, monitor: MonitorId,
     seconds: Range<i64>,
     outage: &Range<i64>,
 ) {
@@ -41,7 +41,7 @@ async fn report_from_all(
     outage: &Range<i64>,
 ) {
     for agent in 0..fleet.agents.len() {
-        report(fleet, (agent, monitor), seconds.clone(), outage).await;
+        report(fleet, agent, monitor, seconds.clone(), outage).await;
     }
 }
 
@@ -272,8 +272,8 @@ async fn regions_catching_up_sequentially_do_not_flap() {
         let outage = 20..50;
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
         for agent in 0..3 {
-            report(&mut fleet, (agent, monitor), 10..30, &outage).await;
-            report(&mut fleet, (agent, monitor), 30..99, &outage).await;
+            report(&mut fleet, agent, monitor, 10..30, &outage).await;
+            report(&mut fleet, agent, monitor, 30..99, &outage).await;
         }
 
         recalculate_history(&fleet).await;
@@ -300,10 +300,10 @@ async fn backlog_corrects_recovery_time_of_regional_failure() {
         let monitor = fleet.add_monitor("shop").await;
         let failure = 15..55;
         for agent in 1..3 {
-            report(&mut fleet, (agent, monitor), 0..99, &(0..0)).await;
+            report(&mut fleet, agent, monitor, 0..99, &(0..0)).await;
         }
         for seconds in [0..30, 90..99, 30..90] {
-            report(&mut fleet, (0, monitor), seconds, &failure).await;
+            report(&mut fleet, 0, monitor, seconds, &failure).await;
         }
 
         // Backdate the recovery, because the incident was resolved at the current time, which is
@@ -412,7 +412,7 @@ async fn history_is_independent_of_arrival_order_and_compaction() {
                 (0..15).map(|n| (n % 3, n as i64 / 3 * 19)).collect();
             batches.shuffle(&mut rng);
             for (agent, from) in batches {
-                report(&mut fleet, (agent, monitor), from..from + 19, &outages[agent]).await;
+                report(&mut fleet, agent, monitor, from..from + 19, &outages[agent]).await;
                 if rng.random_bool(0.2) {
                     compact_checks(&fleet).await;
                 }

@@ -31,7 +31,7 @@ async fn region_that_never_ran_check_has_no_vote() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
-        report(&mut fleet, (0, monitor), 0..30, &(20..65)).await;
+        report(&mut fleet, 0, monitor, 0..30, &(20..65)).await;
         assert_eq!(
             no_vote_reasons(&fleet, monitor).await,
             [None, None],
@@ -45,7 +45,7 @@ async fn region_that_never_ran_check_has_no_vote() {
             fleet.incidents().await[0].summary,
             "shop is down in 1 of 1 regions: connection refused"
         );
-        report(&mut fleet, (0, monitor), 30..99, &(20..65)).await;
+        report(&mut fleet, 0, monitor, 30..99, &(20..65)).await;
         recalculate_history(&fleet).await;
         assert_eq!(time_by_verdict(&fleet, monitor).await.down, TimeDelta::from_secs(45));
     })
@@ -57,9 +57,9 @@ async fn previously_capable_region_keeps_vote_until_revoked() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
-        report(&mut fleet, (1, monitor), 0..5, &(0..0)).await;
+        report(&mut fleet, 1, monitor, 0..5, &(0..0)).await;
         report_policy_denials(&mut fleet, monitor, 5..30).await;
-        report(&mut fleet, (0, monitor), 0..30, &(20..99)).await;
+        report(&mut fleet, 0, monitor, 0..30, &(20..99)).await;
         assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, None]);
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
 
@@ -69,7 +69,7 @@ async fn previously_capable_region_keeps_vote_until_revoked() {
             .await
             .unwrap();
         tx.commit().await.unwrap();
-        report(&mut fleet, (0, monitor), 30..31, &(20..99)).await;
+        report(&mut fleet, 0, monitor, 30..31, &(20..99)).await;
         assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, Some(VoteExclusion::Revoked)]);
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down);
 

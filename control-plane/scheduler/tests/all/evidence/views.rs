@@ -48,7 +48,7 @@ pub(super) async fn showing_healthy(
     healthy.extend(recoveries.map(|(_, notice)| format!("notification: {}", notice.summary)));
 
     if matches!(subject, Subject::Outage | Subject::FailureRate | Subject::Job) {
-        let views = uptime_views(env, (subject, loss), monitor, from.as_str().unwrap()).await;
+        let views = uptime_views(env, subject, loss, monitor, from.as_str().unwrap()).await;
         healthy.extend(
             views
                 .into_iter()
@@ -61,7 +61,7 @@ pub(super) async fn showing_healthy(
 
 async fn uptime_views(
     env: &LatencyFixture,
-    (subject, loss): (Subject, DataLoss),
+    subject: Subject, loss: DataLoss,
     monitor: MonitorId,
     from: &str,
 ) -> [(&'static str, bool); 5] {

@@ -76,7 +76,7 @@ async fn run_step<T>(
 /// Sends a message that has a single recipient.
 pub(super) async fn send(
     connector: &Connector,
-    (server, login): (&SmtpServer, Option<Login>),
+    server: &SmtpServer, login: Option<Login>,
     message: &Message,
     progress: &SendProgress,
 ) -> AttemptResult {

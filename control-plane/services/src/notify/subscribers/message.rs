@@ -35,7 +35,7 @@ impl SubscriberMessage {
     pub(super) fn for_update(
         shared: &Shared,
         page: &StatusPage,
-        (post, post_json): (&Post, Value),
+        post: &Post, post_json: Value,
         queued: &QueuedUpdate,
     ) -> Self {
         let page = &shared.settings().server.effective_page(page);

@@ -97,7 +97,7 @@ async fn compose_message(
     let published = post.zip(page).filter(|(_, page)| page.page.published);
     let Some((post, page)) = published else { return Ok(None) };
     let post_json = post_for_programs(&post.post, tx.now().await?);
-    Ok(Some(SubscriberMessage::for_update(shared, &page.page, (&post.post, post_json), queued)))
+    Ok(Some(SubscriberMessage::for_update(shared, &page.page, &post.post, post_json, queued)))
 }
 
 async fn record_result(

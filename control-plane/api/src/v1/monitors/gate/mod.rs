@@ -75,7 +75,7 @@ pub(super) async fn test(
     let mut pending = Vec::new();
     for monitor in selected {
         let (item, spec) =
-            prepare_for_test(&mut tx, &api, caller, monitor, (base_url.as_ref(), &inline_secrets))
+            prepare_for_test(&mut tx, &api, caller, monitor, base_url.as_ref(), &inline_secrets)
                 .await?;
         let Some(spec) = spec else {
             finished.push(item);
@@ -121,7 +121,7 @@ async fn prepare_for_test(
     api: &Api,
     caller: Caller,
     SelectedMonitor { name, draft, stored }: SelectedMonitor,
-    (base_url, inline_secrets): (Option<&UrlPrefix>, &NamedSecrets),
+    base_url: Option<&UrlPrefix>, inline_secrets: &NamedSecrets,
 ) -> Result<(TestedMonitor, Option<MonitorSpec>), Problem> {
     let mut item = TestedMonitor {
         name,
@@ -151,7 +151,7 @@ async fn prepare_for_test(
     let resolved = match validate_draft(draft, stored.map(|(_, spec)| spec)).into_result(Vec::new())
     {
         Ok(spec) => {
-            secrets::resolve_with_overrides(tx, api, caller, &spec, (stored, inline_secrets)).await
+            secrets::resolve_with_overrides(tx, api, caller, &spec, stored, inline_secrets).await
         }
         Err(problems) => Err(Problem::invalid(problems)),
     };
